@@ -54,7 +54,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 }));
                 quote! { <#field_type as ::quorate::derived::Options>::from_job(job)? }
             }
-            Some("roles") => quote! { job.setup.settings().roles.clone() },
+            Some("roles") => quote! { job.setup.settings.roles.clone() },
             Some("computed") => match &attribute.default {
                 Some(default) => default.value.clone(),
                 None => quote! { ::core::default::Default::default() },

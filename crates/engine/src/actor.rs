@@ -175,7 +175,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         None
     }
 
-    #[doc(hidden)]
+    /// The name of the timer with this index, for reports.
     fn timer_name(_options: &Self::Options, _node: NodeId, index: usize) -> String {
         format!("{:?}", Self::Timer::from_index(index))
     }
@@ -195,7 +195,6 @@ pub trait Actor: Clone + Eq + Hash + 'static {
 
     /// The messages that the machine of a crashed node sends to other nodes, with their recipients: once at the crash, when
     /// `arrived` is `None`, and for each message that arrives before the restart. `self` is the initial state.
-    #[doc(hidden)]
     fn messages_while_down(
         &self,
         _options: &Self::Options,
@@ -208,60 +207,58 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     // The engine calls the following methods instead of using the associated types directly, because the type-erased actor of
     // `crate::erased` knows the wrapped protocol only at run time, from its options. Protocols should not override them.
 
-    #[doc(hidden)]
+    /// The kinds of [`Actor::Message`].
     fn message_kinds(_options: &Self::Options) -> &'static [MessageKind] {
         Self::Message::KINDS
     }
 
-    #[doc(hidden)]
+    /// The kinds of [`Actor::Fact`].
     fn fact_kinds(_options: &Self::Options) -> &'static [FactKind] {
         Self::Fact::KINDS
     }
 
-    #[doc(hidden)]
+    /// The timers of a node that starts.
     fn unarmed_timers(_options: &Self::Options) -> <Self::Timer as Timer>::Slots {
         Slots::UNARMED
     }
 
-    #[doc(hidden)]
+    /// The monitor at the start of a run.
     fn new_monitor(_options: &Self::Options) -> Self::Monitor {
         Self::Monitor::default()
     }
 
-    #[doc(hidden)]
+    /// Whether a check or the monitor may need to see each action.
     const MAY_WATCH_ACTIONS: bool = !Self::ACTION_CHECKS.is_empty() || Self::Monitor::SEES_MESSAGES;
 
-    #[doc(hidden)]
+    /// The checkers of [`Actor::ACTION_CHECKS`].
     fn new_checkers(_options: &Self::Options) -> Checkers<Self> {
         Checkers::declared()
     }
 
     /// Only the type-erased engine judges costs, so that they do not slow down the engine of a single protocol.
-    #[doc(hidden)]
     const MAY_AUDIT_COSTS: bool = false;
 
-    #[doc(hidden)]
+    /// The model that judges the checks of cost, if there is one.
     fn new_cost_model(_options: &Self::Options) -> Option<Box<dyn CostModel<Self>>> {
         Self::COST_CHECKS.new_model.map(|new| new())
     }
 
-    #[doc(hidden)]
+    /// Whether the engine shows the monitor each message.
     fn monitor_sees_messages(_options: &Self::Options) -> bool {
         Self::Monitor::SEES_MESSAGES
     }
 
     /// The properties that the monitor checks.
-    #[doc(hidden)]
     fn monitored_properties(_options: &Self::Options) -> &'static [&'static str] {
         Self::Monitor::PROPERTIES
     }
 
-    #[doc(hidden)]
+    /// Calls [`Actor::forge_response`].
     fn forge_response_with(_options: &Self::Options, response: &Self::Response, choice: u64) -> Option<Self::Response> {
         Self::forge_response(response, choice)
     }
 
-    #[doc(hidden)]
+    /// Calls [`Actor::observed_value`].
     fn observed_value_with(_options: &Self::Options, request: &Self::Request, response: &Self::Response) -> Option<(u32, u64)> {
         Self::observed_value(request, response)
     }
@@ -269,27 +266,23 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     // The following items serve actors that stand for a real program. They have no effect on the type-erased engine.
 
     /// Whether the first violation ends the run.
-    #[doc(hidden)]
     const STOPS_AT_VIOLATION: bool = false;
 
-    #[doc(hidden)]
+    /// What the firing of this timer means for causal chains and traces.
     fn timer_role(_timer: Self::Timer) -> TimerRole {
         TimerRole::Event
     }
 
     /// Completes a request from what its client knows at the moment of invocation.
-    #[doc(hidden)]
     fn prepare_request(_options: &Self::Options, _client: u32, _request: &mut Self::Request) {}
 
     /// Whether the response says that the operation may or may not take effect. The client then stops waiting.
-    #[doc(hidden)]
     fn is_indefinite(_response: &Self::Response) -> bool {
         false
     }
 }
 
 /// What the firing of a timer means for causal chains and traces.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum TimerRole {
@@ -334,7 +327,6 @@ pub trait Message: Wire + Clone + Eq + Hash + Debug + 'static {
 
     /// For a message that a node sends to itself: the delay, if the message really travels to or from a service outside the
     /// cluster. It then counts as a message over the default link, but no fault of the network affects it.
-    #[doc(hidden)]
     fn outside_delay(&self) -> Option<crate::time::Nanos> {
         None
     }
@@ -449,19 +441,16 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     }
 
     /// The fields for the tables of events. The derive writes this method.
-    #[doc(hidden)]
     fn logged_fields(&self) -> Datum {
         Datum::debug_text(self)
     }
 
     /// For a node whose state is seen only from outside: the index of a part of that state, and a number for the part's value.
-    #[doc(hidden)]
     fn observed_state(&self) -> Option<(usize, usize)> {
         None
     }
 
     /// Whether the run cannot go on after this fact.
-    #[doc(hidden)]
     fn ends_run(&self) -> bool {
         false
     }

@@ -14,7 +14,8 @@ use crate::time::Time;
 /// use quorate_engine::Time;
 /// use quorate_engine::setup::{Branch, Settings};
 ///
-/// let settings = Settings::default().with_branches(vec![Branch::new(Time(1_000), 7), Branch::new(Time(5_000), 8)]);
+/// let branches = vec![Branch::new(Time(1_000), 7), Branch::new(Time(5_000), 8)];
+/// let settings = Settings { branches, ..Settings::default() };
 /// assert_eq!(settings.branches[1].seed, 8);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

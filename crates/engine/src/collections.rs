@@ -1,7 +1,6 @@
 //! Hash maps and sets with a fixed hasher. Their iteration order is still arbitrary, so results of a run must not depend on it.
 
 use crate::random::StableHasherBuilder;
-#[doc(hidden)]
 pub use quorate_collections::{ChunkMap, ChunkSet, CompactSort, Entry};
 
 /// A hash map with a fixed hasher.

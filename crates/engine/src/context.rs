@@ -9,7 +9,8 @@
 
 mod embedding;
 mod peers;
-pub mod repeats;
+mod repeats;
+mod reports;
 
 pub use embedding::Embeds;
 pub use peers::Peers;
@@ -17,13 +18,13 @@ pub use peers::Peers;
 use crate::actor::Actor;
 use crate::choices::ChoiceSource;
 use crate::clock::Clock;
-use crate::description::RunDescription;
 use crate::disk::Damage;
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::meter::ProtocolQueues;
 use crate::network::Links;
 use crate::observations::{Metric, Observable, Observations};
 use crate::roles::Roles;
+use crate::setup::Setup;
 use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
@@ -72,6 +73,14 @@ pub enum Effect<A: Actor> {
     Redirect(OpId, NodeId),
     /// Stop the node as a crash does. Later effects of the handler are discarded.
     Halt,
+    /// Count the following messages as retries. See [`Context::repeating`].
+    BeginRepeats,
+    /// Undo one [`Effect::BeginRepeats`].
+    EndRepeats,
+    /// See [`Context::stand_aside`].
+    StandAside,
+    /// See [`Context::hand_over`].
+    HandOver(NodeId),
 }
 
 /// A handler's interface to the simulator: provides its inputs and collects its effects.
@@ -81,7 +90,7 @@ pub enum Effect<A: Actor> {
 /// and responses are `u64`s. Units such as `MILLISECOND` are in [`crate::time`].
 pub struct Context<'a, A: Actor> {
     pub(crate) node: NodeId,
-    pub(crate) run: &'a RunDescription,
+    pub(crate) run: &'a Setup,
     pub(crate) links: &'a Links,
     pub(crate) now: Time,
     /// `None` if all clocks of the run show true time.
@@ -158,6 +167,12 @@ impl<'a, A: Actor> Context<'a, A> {
     /// messages, for example by letting that node start the first election.
     pub fn first_leader(&self) -> Option<NodeId> {
         self.run.settings.first_leader
+    }
+
+    /// The node's state in `[initial]`, until its first crash.
+    pub fn initial_state(&self) -> Option<crate::state::State> {
+        let initial = self.run.settings.initial.as_ref().filter(|_| self.restarts() == 0)?;
+        Some(initial.state(self.node))
     }
 
     /// The size of clients' values in this run. An actor that decides by sizes measures with [`crate::wire::ValueSize::wire_len`].
@@ -248,18 +263,6 @@ impl<'a, A: Actor> Context<'a, A> {
         }
     }
 
-    /// States that an option, such as a window or a backoff, now makes `count` requests wait. If such waits are a notable part of
-    /// the latency, the report names the option. This does not change the run.
-    ///
-    /// The count lasts until any node's next call with the same `queue`, and is dropped if there is none. So a queue that ends
-    /// with a term or a crash should have the term or [`Context::restarts`] in its key.
-    #[inline]
-    pub fn report_backlog(&mut self, option: &'static str, queue: impl Wire, count: usize) {
-        if (count > 0 || self.observations.stalls.has_backlog()) && !self.choices.is_exploring() {
-            self.observations.stalls.set_backlog(option, queue.wire_digest(), count as u64, self.now);
-        }
-    }
-
     /// Forgets a wait whose event is no longer due, such as that of a refused job.
     pub fn cancel_wait(&mut self, metric: impl Metric, key: impl Wire) {
         self.observations.remove_wait(metric.name(), key.wire_digest());
@@ -267,14 +270,12 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Reports that a job has left a queue that this node keeps itself, so that reports can tell whether the run is overloaded.
     /// `busy` is the job's service time, divided by the number of workers that serve the queue.
-    #[doc(hidden)]
     pub fn meter_job(&mut self, wait: Nanos, busy: Nanos) {
         let (node, now) = (self.node, self.now);
         self.protocol_queues().into_iter().for_each(|queues| queues.record_job(node, now, wait, busy));
     }
 
     /// Reports that the queue of [`Context::meter_job`] has turned a job away.
-    #[doc(hidden)]
     pub fn meter_drop(&mut self) {
         let (node, now) = (self.node, self.now);
         self.protocol_queues().into_iter().for_each(|queues| queues.record_drop(node, now));
@@ -341,7 +342,6 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// The true time, for error messages. An actor must not act on it.
-    #[doc(hidden)]
     pub fn true_time(&self) -> Time {
         self.now
     }

@@ -1,6 +1,6 @@
 //! Keeps a node's counters from wrapping in silence.
 //!
-//! A real node that has lost its disk takes a fresh random name. Released messages have few bits for such a name, so the simulator
+//! A real node that has lost its disk takes a fresh random name. Messages have few bits for such a name, so the simulator
 //! remembers which ones a node has used, and ends the run when none is left.
 
 use crate::collections::ChunkMap;

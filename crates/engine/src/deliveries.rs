@@ -2,7 +2,6 @@
 
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::id::{NodeId, OpId, UpdateId};
-use crate::settings::Settings;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DeliveryEvent {
@@ -55,13 +54,4 @@ impl Deliveries {
     pub fn events(&self) -> impl Iterator<Item = DeliveryEvent> {
         self.events.iter().flatten().copied()
     }
-}
-
-/// The names of the checks of order that a run judges.
-pub fn expected_orders(settings: &Settings) -> &[&'static str] {
-    &settings.expected_orders
-}
-
-pub fn set_expected_orders(settings: &mut Settings, names: Vec<&'static str>) {
-    settings.expected_orders = names;
 }

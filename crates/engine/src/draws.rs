@@ -35,7 +35,6 @@ impl<A: Actor> Context<'_, A> {
     }
 
     /// Draws the numerator of [`Context::draw_fraction`]. Exploration tries these, which must stand for all others.
-    #[doc(hidden)]
     pub fn draw_numerator(&mut self, tried: &[u64]) -> u64 {
         let explored = self.choices.explore(self.node, tried.len() as u64, |answer| tried[answer as usize]);
         explored.unwrap_or_else(|| self.choose(FRACTIONS))
@@ -60,7 +59,6 @@ impl<A: Actor> Context<'_, A> {
 
     /// The random bits behind the next calls of [`Context::choose`], for a handler that runs in another process. `None` if a
     /// schedule or a search decides the choices. Looking takes no value of the stream.
-    #[doc(hidden)]
     pub fn upcoming_draws<const COUNT: usize>(&self) -> Option<[u64; COUNT]> {
         let choices = &self.choices;
         let draw = |offset: usize| choices.key.draw(self.node.0, choices.counter.wrapping_add(offset as u32));

@@ -2,7 +2,6 @@
 
 #![warn(missing_docs)]
 
-use crate::additions::FindingAdditions;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
 
@@ -68,12 +67,17 @@ pub struct Finding {
     /// How many cases the check judged, such as answers or elections. `None` if it does not say.
     pub cases: Option<u64>,
     /// Whether the run is too short because a deadline that the protocol states has not passed.
-    #[doc(hidden)]
     pub has_time_left: bool,
-    /// Whether the check stated this finding itself. Otherwise it gave a released verdict, which does not say if it is about liveness.
-    #[doc(hidden)]
+    /// Whether the check stated this finding itself. Otherwise it gave only a verdict, which does not say if it is about liveness.
     pub is_stated: bool,
-    pub(crate) additions: FindingAdditions,
+    /// The violation fails the run only because the scenario expects the check: it is not promised, or a fault prevents progress.
+    pub is_excused: bool,
+    /// The run is too short, and a longer one decides the check only if the clients stop before its end.
+    pub needs_quiet_clients: bool,
+    /// Only an obstacle or a crash excuses the violation. Further runs must tell whether that is its cause.
+    pub is_obstructed: bool,
+    /// If replicas have not converged: each live one, with a number that is equal for equal states.
+    pub final_states: Vec<(NodeId, u64)>,
 }
 
 impl Finding {

@@ -188,7 +188,7 @@ impl NodeSet {
     }
 
     /// Adds or removes the nodes of `other`. Unlike [`NodeSet::union`], this need not look at all ranges for a single node.
-    pub(crate) fn assign(&mut self, other: &NodeSet, is_member: bool) {
+    pub fn assign(&mut self, other: &NodeSet, is_member: bool) {
         let &[(low, high)] = other.ranges() else {
             *self = if is_member { self.union(other) } else { self.without(other) };
             return;

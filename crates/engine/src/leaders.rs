@@ -53,7 +53,7 @@ pub fn report_voters<A: Actor>(ctx: &mut Context<'_, A>, sets: Vec<NodeSet>) {
 struct Claim {
     node: NodeId,
     term: u128,
-    /// See [`crate::compat::stand_aside::hand_over`].
+    /// See [`crate::Context::hand_over`].
     successor: Option<NodeId>,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct LeaderTracker {
     leaderless_since: Option<Time>,
     /// The first node that announced itself, and when.
     pub(crate) first: Option<(NodeId, Time)>,
-    /// See [`OutcomeAdditions::leader_changes`](crate::additions::OutcomeAdditions::leader_changes).
+    /// See [`crate::outcome::Outcome::leader_changes`].
     pub(crate) changes: Vec<(Time, NodeId)>,
     had_leader: bool,
     longest_gap: Nanos,

@@ -3,7 +3,6 @@
 //! of a chain of messages), and hashes each node's events for the run's digest. [`NullObserver`] ignores everything.
 
 use crate::actor::{MessageKind, MessagePurpose};
-use crate::additions::OutcomeAdditions;
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
 use crate::queue::Key;
@@ -134,7 +133,6 @@ pub trait Observer: Clone + 'static {
     fn on_duplicate(&mut self, kind: usize, class: LinkClass, delay: Nanos);
     /// Records that a node relays another replica's message. A call of [`Observer::on_send`] for that hop follows.
     fn on_relay(&mut self);
-    #[doc(hidden)]
     fn ledger_mut(&mut self) -> Option<&mut Ledger> {
         None
     }
@@ -216,8 +214,6 @@ pub struct Ledger {
     pub depth_max: u16,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
-    /// Only `compat::outcome` uses this.
-    pub(crate) carried: OutcomeAdditions,
 }
 
 impl Ledger {
@@ -264,7 +260,6 @@ impl Ledger {
     }
 
     /// Replaces the first kinds of the protocol, and drops its others. For a protocol that learns its kinds during the run.
-    #[doc(hidden)]
     pub fn replace_kinds(&mut self, kinds: &[MessageKind]) {
         let (row_length, dropped) = (self.kinds.len(), kinds.len()..self.kinds.len() - CLIENT_KINDS.len());
         let kept = self.counts.iter().enumerate().filter(|(index, _)| !dropped.contains(&(index % row_length)));
@@ -330,7 +325,6 @@ impl Observer for Ledger {
             forced_writes: 0,
             depth_max: 0,
             relayed: 0,
-            carried: OutcomeAdditions::default(),
         }
     }
 

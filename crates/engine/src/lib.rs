@@ -12,22 +12,18 @@ pub mod abridge;
 pub mod actions;
 mod activations;
 pub mod actor;
-pub mod additions;
-pub mod bottlenecks;
 mod branch;
 mod chain;
 mod choices;
 pub mod clock;
 mod closed_form;
 pub mod collections;
-pub mod compat;
 pub mod context;
 pub mod convergence;
 pub mod counters;
 mod coverage;
 pub mod cuts;
 pub mod deliveries;
-mod description;
 pub mod disk;
 mod draws;
 mod drivers;
@@ -41,9 +37,8 @@ pub mod groups;
 pub mod headlines;
 mod hint;
 pub mod histogram;
+mod host_group;
 pub mod id;
-#[doc(hidden)]
-pub mod internal;
 pub mod latency;
 pub mod leaders;
 pub mod ledger;
@@ -70,6 +65,7 @@ pub mod setup;
 pub mod signature;
 pub mod stalls;
 pub mod state;
+pub mod stored;
 pub mod time;
 pub mod timers;
 pub mod topology;
@@ -85,7 +81,6 @@ pub use actor::{Actor, ClientStep, Fact, FactKind, Leadership, Message, MessageK
 pub use actor::{NoMessage, NoTimer, SingleTimer, Timer};
 pub use closed_form::ClosedForm;
 pub use context::{Context, Effect, Embeds, Peers};
-pub use description::RunDescription;
 pub use drivers::{bench, explore, replay, simulate, stepper, storm, timer_storm};
 pub use id::{NodeId, NodeSet, OpId, UpdateId};
 pub use leaders::LeaderQuorum;
@@ -99,5 +94,4 @@ pub use trace::StateSummary;
 pub use wire::{SharedContent, Sink, Wire};
 
 /// Whether the compiler optimised this crate, at any level.
-#[doc(hidden)]
 pub const IS_OPTIMISED: bool = !cfg!(unoptimised);

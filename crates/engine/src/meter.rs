@@ -80,7 +80,8 @@ pub struct QueueLoad {
     pub dropped: u64,
     pub first_drop: Option<FirstDrop>,
     pub last_drop: Option<Time>,
-    pub(crate) inbound: Option<InboundQueue>,
+    /// `None` for the queues of hosts, of outgoing interfaces, and of the link of one pair.
+    pub inbound: Option<InboundQueue>,
 }
 
 /// The totals of a queue when it first was full.

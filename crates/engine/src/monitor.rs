@@ -5,8 +5,8 @@
 #![warn(missing_docs)]
 
 use crate::actor::Actor;
-use crate::description::RunDescription;
 use crate::id::NodeId;
+use crate::setup::Setup;
 use crate::time::Time;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -20,7 +20,7 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     const SEES_MESSAGES: bool = false;
 
     /// Called before the run, so that the monitor can read its settings.
-    fn start(&mut self, _run: &RunDescription) {}
+    fn start(&mut self, _run: &Setup) {}
 
     /// Checks a fact that `node` has just announced.
     ///
@@ -52,12 +52,11 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     fn byzantine(&mut self, _node: NodeId) {}
 
     /// Whether the engine calls [`Monitor::crashed`]. A search is faster if crashes do not depend on the monitor.
-    #[doc(hidden)]
     fn sees_crashes(&self) -> bool {
         false
     }
 
-    #[doc(hidden)]
+    /// Called at each crash of a node, if [`Monitor::sees_crashes`].
     fn crashed(&mut self, _node: NodeId) {}
 }
 

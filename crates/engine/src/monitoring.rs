@@ -52,7 +52,8 @@ pub struct Sample {
     pub until: Time,
     /// The traffic of each of the protocol's kinds of message, in the order of [`crate::ledger::Ledger::kinds`].
     pub traffic: Vec<Traffic>,
-    pub(crate) retried: RetryCounts,
+    /// The retries among those messages.
+    pub retried: RetryCounts,
     /// The number of facts of each kind. Missing entries are 0.
     pub facts: Vec<u64>,
     /// The number of forced writes.

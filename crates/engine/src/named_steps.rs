@@ -5,7 +5,6 @@ use crate::id::{NodeId, NodeSet};
 use crate::ledger::DropCause;
 use crate::network::{Endpoints, LinkFault, Route};
 use crate::script::Fate;
-use crate::setup::Settings;
 use crate::time::{Nanos, Time};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,14 +45,6 @@ pub struct StepEffect {
 }
 
 impl NamedStep {
-    pub fn all(settings: &Settings) -> &[NamedStep] {
-        &settings.steps
-    }
-
-    pub fn set(settings: &mut Settings, steps: Vec<NamedStep>) {
-        settings.steps = steps;
-    }
-
     fn choice(&self) -> Option<&MessageChoice> {
         match &self.action {
             StepAction::Lose(choice) | StepAction::Delay(choice, _) => Some(choice),

@@ -130,9 +130,10 @@ pub struct Observations {
     open_waits: ChunkMap<(&'static str, u64), Time>,
     marks: Vec<(&'static str, u64)>,
 
-    pub(crate) stalls: Stalls,
-    /// The times of [`crate::internal::note_declined_update`].
-    pub(crate) declined_updates: Vec<Time>,
+    /// The waits that handlers passed to [`crate::Context::report_backlog`].
+    pub stalls: Stalls,
+    /// The times of [`crate::Context::note_declined_update`].
+    pub declined_updates: Vec<Time>,
     /// Those of the running handler, until it publishes its digest.
     pub(crate) sightings: Vec<crate::convergence::blur::Sighting>,
     /// Those that the running handler has reported, until its next fact.
@@ -168,6 +169,11 @@ impl Observations {
             coverage.add_event(now, node, event);
             coverage.add_feature(now, event.wrapping_add(magnitude.into()));
         }
+    }
+
+    /// Lists these marks in [`Observations::marks`], even if the run did not reach them.
+    pub fn declare_marks(&mut self, marks: &[&'static str]) {
+        marks.iter().for_each(|mark| _ = self.count_of(mark));
     }
 
     pub(crate) fn count_of(&mut self, mark: &'static str) -> &mut u64 {

@@ -1,20 +1,37 @@
 //! The result of a run, as plain data for reports and checkers. The same setup and seed always give the same result.
 
-use crate::additions::HasAdditions;
+use crate::closed_form::ClosedForm;
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::convergence::ConvergenceOutcome;
+use crate::counters::Exhaustion;
+use crate::deliveries::Deliveries;
+use crate::drivers::storm::Storm;
+use crate::drivers::timer_storm::TimerStorm;
+use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::fault::{Fault, ScheduledFault};
 use crate::finding::Finding;
+use crate::headlines::Headlines;
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, NodeSetUnion, OpId};
 use crate::ledger::Ledger;
+use crate::meter::MeteredLoad;
 use crate::monitor::Violation;
+use crate::monitoring::Sample;
+use crate::named_steps::StepEffect;
+use crate::observations::Observations;
+use crate::omissions::Omission;
 use crate::partitions::PARTITION_CLASSES_MAX;
+use crate::retries::RetryCounts;
+use crate::rivals::ContestedAnswer;
+use crate::roles::Roles;
 use crate::script::Record;
 use crate::signature::SignatureTotals;
 use crate::time::{Nanos, Time};
 use crate::topology::InvalidTopology;
+use crate::waiting::{Doubt, Lag};
 use crate::workload::Access;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The protocol-independent result of a run.
@@ -67,6 +84,95 @@ pub struct Outcome {
     pub mismatches: Vec<DigestMismatch>,
     /// The outcomes of all random draws, if [`crate::setup::Setup::records`] is set.
     pub record: Option<Box<Record>>,
+    /// The results of the checks. Empty until the run is judged.
+    pub findings: Vec<Finding>,
+    /// The number of cases that each expected check of cost has judged, or why it had none.
+    pub cost_cases: Vec<Finding>,
+    pub(crate) faults: FaultTimeline,
+    /// How often the nodes announced each kind of fact, including the facts that the run does not keep. Facts without a kind have
+    /// the name "".
+    pub fact_counts: Vec<(&'static str, u64)>,
+    /// The first node that announced itself as a leader, and when it did.
+    pub first_leader: Option<(NodeId, Time)>,
+    /// The latest deadline of the timers that running nodes had armed when the run ended.
+    pub last_timer: Option<Time>,
+    pub(crate) other_responders: ChunkMap<OpId, NodeId>,
+    /// Ordered by operation, and then by time.
+    pub(crate) former_targets: Vec<FormerTarget>,
+    /// For each operation that got a response after its client had given up, the time of the first such response.
+    pub late_responses: BTreeMap<OpId, Time>,
+    /// The operations that ended with the refusal of a replica that was down.
+    pub refused_while_down: ChunkSet<OpId>,
+    /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
+    /// answer after a node became leader, or resumed as one.
+    pub contested_answers: Vec<ContestedAnswer>,
+    /// The load on hosts with a service time, within [`crate::setup::Settings::metered_periods`].
+    pub host_load: MeteredLoad,
+    /// The same for the time that hosts spend on signing and verifying, which has a queue of its own.
+    pub signature_load: MeteredLoad,
+    /// The same for links and network interfaces with a limited bandwidth.
+    pub link_load: MeteredLoad,
+    /// The same for the queues that the protocol keeps itself.
+    pub protocol_load: MeteredLoad,
+    /// The disk whose forced writes took the longest in total, with their waits.
+    pub slowest_disk: Option<(NodeId, DiskLoad)>,
+    /// When a full disk first stopped each node.
+    pub full_disk_stops: BTreeMap<NodeId, Time>,
+    /// The freed records that recoveries did not get, summed over all restarts.
+    pub records_withheld: u64,
+    /// Each time that another node became the leader, from the first leader on.
+    pub leader_changes: Vec<(Time, NodeId)>,
+    pub retries: RetryCounts,
+    pub closed_form: Option<ClosedForm>,
+    /// The values that handlers passed to [`crate::Context::observe`].
+    pub observations: Observations,
+    /// The intervals of a run with [`crate::setup::Settings::monitoring`], in order of time.
+    pub samples: Vec<Sample>,
+    pub step_effects: Vec<StepEffect>,
+    /// If `converges` found different states: how they differ.
+    pub state_difference: Option<String>,
+    /// Empty if the run has too many nodes to name them.
+    pub lags: Vec<Lag>,
+    /// The long doubts of running participants, and those that last until the end.
+    pub doubts: Vec<Doubt>,
+    /// What the family says about the final states, as a clause in the present tense. Only a run with evidence has it.
+    pub ending: Option<String>,
+    /// The roles that the protocol gave its nodes without the scenario's `roles`, for pictures.
+    pub implied_roles: Roles,
+    /// The answer to each of the run's queries about events.
+    pub event_answers: Vec<EventValues>,
+    /// `None` unless the run was asked to measure them.
+    pub headlines: Option<Box<Headlines>>,
+    pub(crate) end: Time,
+    /// For each response that a retry has led to: the length of its chain, with the messages before the retry.
+    pub(crate) retried_delays: ChunkMap<OpId, u16>,
+    /// What the protocol says about the values of metrics, by their names.
+    pub omissions: Vec<(&'static str, Omission)>,
+    /// An option that has bounded the latency although few requests waited for it, and the words for how.
+    pub bounding_option: Option<(&'static str, &'static str)>,
+    /// Whether the recorded script passed [its limit](crate::setup::Settings::script_bytes_max), and was discarded.
+    pub is_script_too_long: bool,
+    pub cut_short: Option<CutShort>,
+    /// `None` unless the run [expects an order](crate::setup::Settings::expected_orders).
+    pub deliveries: Option<Box<Deliveries>>,
+}
+
+/// Why the simulator has ended a run that it could not finish.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CutShort {
+    Storm(Storm),
+    TimerStorm(TimerStorm),
+    Exhaustion(Exhaustion),
+}
+
+/// Sums over the forced writes that one disk has started.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct DiskLoad {
+    pub writes: u64,
+    pub busy: Nanos,
+    pub waited: Nanos,
+    /// The duration of the longest write.
+    pub longest: Nanos,
 }
 
 /// A replica that a client contacted before a redirect or a retry took it to another one.
@@ -90,44 +196,36 @@ impl FormerTarget {
 impl Outcome {
     /// Who was down, paused, slow or cut off from whom, and when.
     pub fn faults(&self) -> &FaultTimeline {
-        &self.additions().faults
+        &self.faults
     }
 
     /// The end of the time that the run stands for, which every metric should use. It is later than [`Outcome::ended`] if no
     /// event was left, because nothing happens then until the duration is over.
     pub fn end(&self) -> Time {
-        self.ended.max(self.additions().end)
-    }
-
-    /// How often the nodes announced each kind of fact, including the facts that the run does not keep.
-    pub fn fact_counts(&self) -> &[(&'static str, u64)] {
-        &self.additions().fact_counts
+        self.ended.max(self.end)
     }
 
     /// The replica whose response the client took. After a retry, that may not be [`OperationOutcome::to`], which is the result for
     /// an operation without a response.
     pub fn responder(&self, operation: OpId) -> NodeId {
-        self.additions().other_responders.get(&operation).copied().unwrap_or(self.operations[operation.index()].to)
+        self.other_responders.get(&operation).copied().unwrap_or(self.operations[operation.index()].to)
     }
 
     /// The replicas that the client contacted before [`OperationOutcome::to`], in order of time.
     pub fn former_targets(&self, operation: OpId) -> &[FormerTarget] {
-        FormerTarget::of(&self.additions().former_targets, operation)
+        FormerTarget::of(&self.former_targets, operation)
     }
 
-    /// The latest deadline of the timers that running nodes had armed when the run ended.
-    pub fn last_timer(&self) -> Option<Time> {
-        self.additions().last_timer
+    /// The message delays of an operation. Unlike in [`OperationOutcome::delays`], which the digest covers, a retry continues the
+    /// chain of its original.
+    pub fn delays_of(&self, operation: OpId) -> u16 {
+        let with_retries = self.retried_delays.get(&operation).copied();
+        self.operations[operation.index()].delays.max(with_retries.unwrap_or(0))
     }
 
     /// Whether a disk lost durable records, by a wipe or by corruption.
     pub fn has_lost_disk(&self) -> bool {
         self.disks.wiped + self.disks.corrupt > 0
-    }
-
-    /// The results of the checks. Empty until the run is judged.
-    pub fn findings(&self) -> &[Finding] {
-        &self.additions().findings
     }
 }
 

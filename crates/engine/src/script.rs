@@ -76,7 +76,7 @@ const TABLE_BYTES_MIN: usize = r#"{"node":0,"nth":1,"value":""}"#.len() - 1;
 
 impl ActiveScript {
     /// `None` if the run neither has a script nor enables recording.
-    pub(crate) fn new(run: &crate::RunDescription) -> Option<Box<ActiveScript>> {
+    pub(crate) fn new(run: &crate::setup::Setup) -> Option<Box<ActiveScript>> {
         let late_timers = &run.settings.late_timers;
         (run.records || !run.script.is_empty() || !late_timers.is_empty()).then(|| {
             Box::new(ActiveScript {

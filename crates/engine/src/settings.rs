@@ -1,41 +1,38 @@
-//! The settings of a run that [`Setup`] and a protocol's options have no field for. Programs build those types by listing all
-//! their fields, so they cannot grow; [`Settings`] can.
+//! The parts of a [`Setup`](crate::setup::Setup) that have a default.
 
-use crate::bottlenecks::Bottlenecks;
 use crate::branch::Branch;
-use crate::events::EventQueries;
-use crate::explore::{Exploration, SearchBounds};
+use crate::events::{EventQueries, Query};
+use crate::explore::Exploration;
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
+use crate::leaders::LeaderQuorum;
 use crate::meter::{MeteredPeriod, WindowMargins};
 use crate::monitoring::Monitoring;
 use crate::named_steps::NamedStep;
 use crate::nemesis::ReactiveNemesis;
 use crate::roles::Roles;
 use crate::script::Outcomes;
-use crate::setup::Setup;
 use crate::state::initial::Initial;
 use crate::state::log::StateDetail;
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
+use crate::timer_storm::TimerStormLimits;
 use crate::wire::ValueSize;
 use crate::workload::Writes;
 use crate::workload::{LoadModel, Population, RequestTrace};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Further settings of a run. The default changes nothing.
+/// Optional settings of a run. The default changes nothing.
 ///
 /// ```
-/// use quorate_engine::latency::Distribution;
-/// use quorate_engine::setup::{Settings, Setup};
+/// use quorate_engine::setup::Settings;
 ///
-/// let setup = Setup::plain(1, 3, 1_000_000_000, Distribution::Constant { ns: 1_000 });
-/// let setup = setup.with_settings(Settings::default().with_ordered_links(true).with_ordered_class("radio", false));
-/// assert!(setup.settings().is_ordered("plain") && !setup.settings().is_ordered("radio"));
+/// let mut settings = Settings { ordered_links: true, ..Settings::default() };
+/// settings.ordered_classes.insert("radio".to_string(), false);
+/// assert!(settings.is_ordered("plain") && !settings.is_ordered("radio"));
 /// ```
 #[derive(Clone, PartialEq, Default, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// Whether links deliver messages in the order of sending, as TCP does. A late message holds back all later ones, and a
     /// duplicate directly follows its original. A lost message is not retransmitted, and holds back nothing.
@@ -48,155 +45,98 @@ pub struct Settings {
     pub value_size: ValueSize,
     /// The measurement window as a scenario writes it. The engine uses only `metered_periods`.
     pub window: Option<WindowMargins>,
-    /// The periods in which the load on queues is metered; see [`crate::ledger::Ledger::host_load`].
+    /// The periods in which the load on queues is metered; see [`crate::outcome::Outcome::host_load`].
     pub metered_periods: Vec<MeteredPeriod>,
     /// The roles that actors read with [`crate::Context::roles`].
     pub roles: Roles,
     /// The region of each group of nodes, for [`crate::Context::region_of`]. The zones of a region repeat its name.
     pub regions: std::sync::Arc<[(String, NodeSet)]>,
-    /// Further bounds of an exhaustive search, and its reductions. Runs ignore them.
+    /// The bounds and reductions of an exhaustive search. Runs ignore them.
     pub exploration: Option<Exploration>,
-    /// The bounds that a scenario gives its search. The engine uses only those that are passed to [`crate::explore::explore`].
-    pub search_bounds: Option<SearchBounds>,
     /// Timers that fire late: the least true duration, by the position among all timers that a node sets. For a client, these are
     /// its timeouts and its waits between requests.
     pub late_timers: BTreeMap<NodeId, Outcomes<Nanos>>,
     /// The nodes among which client populations choose, at random, in turn or for a retry. All nodes if `None`.
     pub contacts: Option<NodeSet>,
-    /// Exceptions from [`crate::setup::HostGroup::service`].
-    pub services_by_kind: Vec<KindService>,
     /// The numbers of the open-loop populations whose clients send one operation at a time. Each arrival goes to a random idle
     /// client. While all are busy, the arrivals pause.
     pub one_at_a_time: BTreeSet<u32>,
     /// The lowest key that a population draws, by the population's number. Default: 0.
     pub first_keys: BTreeMap<u32, u32>,
     /// The recorded requests that a population replays, by the population's number.
-    #[doc(hidden)]
     pub request_traces: BTreeMap<u32, Arc<RequestTrace>>,
     /// The bodies of the requests that the workload spells out, in JSON. Only the protocol reads them.
     pub request_bodies: Arc<[String]>,
-    /// Random faults in addition to [`Setup::faults`], which depend on the protocol.
+    /// Random faults in addition to [`crate::setup::Setup::faults`], which depend on the protocol.
     pub nemesis: Option<ReactiveNemesis>,
     /// Delays that links between replicas add to their latency, by the name of a kind of message.
     pub delays_by_kind: BTreeMap<&'static str, RandomDuration>,
-    /// If set, the run keeps [`crate::ledger::Ledger::samples`].
+    /// If set, the run keeps [`crate::outcome::Outcome::samples`].
     pub monitoring: Option<Monitoring>,
     /// The moments at which the run changes its randomness, in strictly ascending order.
     pub branches: Vec<Branch>,
-    /// For each branch, what [`Setup::faults`] would be without it and the later ones. A [`ReactiveNemesis`] avoids faults that
-    /// lie ahead, so it must know the old future to act as it did before the branch. Empty if branches do not change the faults.
+    /// For each branch, what [`crate::setup::Setup::faults`] would be without it and the later ones. A [`ReactiveNemesis`] avoids
+    /// faults that lie ahead, so it must know the old future to act as it did before the branch. Empty if branches do not change
+    /// the faults.
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
-    /// Whether a trace also keeps the log of all events.
-    pub(crate) logs_events: bool,
-    /// Whether a trace also keeps the wait graph.
-    pub(crate) records_waits: bool,
-    pub(crate) links_syncs_across_crashes: bool,
-    /// The names of the checks of cost that the run judges.
-    pub(crate) expected_costs: Vec<&'static str>,
-    pub(crate) expected_orders: Vec<&'static str>,
+    /// Whether a trace also keeps the [log of all events](crate::trace::Trace::event_log), whatever it selects.
+    pub logs_events: bool,
+    /// Whether a trace also keeps the [wait graph](crate::trace::Trace::wait_graph), whatever it selects, and the single waits
+    /// behind the run's measures of events.
+    pub records_waits: bool,
+    /// See [`crate::stored`].
+    pub links_syncs_across_crashes: bool,
+    /// The names of the checks of cost that the run judges. Only the [shared engine](crate::erased) does so.
+    pub expected_costs: Vec<&'static str>,
+    /// The names of the checks of order that the run judges.
+    pub expected_orders: Vec<&'static str>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
     /// Whether a node that restarts recovers without the records that its [snapshots have freed](crate::Actor::retention).
-    /// [`Setup::verify`] implies this.
+    /// [`crate::setup::Setup::verify`] implies this.
     pub withholds_freed_records: bool,
-    /// See [`crate::internal::lift_disk_capacities`].
-    pub(crate) unlimited_disks_from: Option<crate::Time>,
-    /// See [`crate::internal::lift_link_losses`].
-    pub(crate) lossless_links_from: Option<crate::Time>,
-    pub(crate) event_queries: Option<Arc<EventQueries>>,
-    pub(crate) bottlenecks: Bottlenecks,
-    pub(crate) writes: Writes,
-    pub(crate) initial: Option<Box<Initial>>,
-    pub(crate) steps: Vec<NamedStep>,
-    pub(crate) traced_states: Option<StateDetail>,
-    /// See [`crate::state::log::limit_states`].
-    pub(crate) state_periods: Vec<(crate::Time, crate::Time)>,
-    /// See [`crate::internal::limit_recorded_script`].
-    pub(crate) script_bytes_max: Option<usize>,
-    /// See [`crate::internal::set_leader_quorum`].
-    pub(crate) leader_quorum: crate::LeaderQuorum,
-    /// See [`crate::internal::allow_fingerprints`].
-    pub(crate) allows_fingerprints: bool,
-    /// See [`crate::internal::scenario_id`].
-    pub(crate) scenario_id: Option<u64>,
-    /// See [`crate::internal::only_measures`].
-    pub(crate) only_measures: bool,
-}
+    /// From this time on, all disks have unlimited space.
+    pub unlimited_disks_from: Option<Time>,
+    /// From this time on, a link loses or changes a message only because of a fault, or if it loses all.
+    pub lossless_links_from: Option<Time>,
+    pub event_queries: Option<Arc<EventQueries>>,
+    pub writes: Writes,
+    pub initial: Option<Initial>,
+    pub steps: Vec<NamedStep>,
+    /// If set, a trace also keeps a [log of states](crate::trace::Trace::state_log).
+    pub traced_states: Option<StateDetail>,
+    /// If not empty, that log spends its budget only on these periods, which ascend and include their ends. Each begins with
+    /// changes that have no event.
+    pub state_periods: Vec<(Time, Time)>,
+    /// A recorded run discards its script as soon as the text of that script is certain to be longer than this.
+    pub script_bytes_max: Option<usize>,
+    /// Lets [`crate::Context::report_fingerprint`] skip the digests. The run must be neither verified nor traced, because traces
+    /// and certificates contain them.
+    pub allows_fingerprints: bool,
+    /// Equal for the measured runs of one scenario, and for their repetitions. It has no effect on a run.
+    pub scenario_id: Option<u64>,
+    /// Whether the run only measures, so that no check needs to judge its history.
+    pub only_measures: bool,
 
-/// How a group of hosts serves one kind of message.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct KindService {
-    /// The nodes of one [`crate::setup::HostGroup`] that has a service time.
-    pub nodes: NodeSet,
-    /// The name of a kind of message, or [`KindService::CLIENT_REQUEST`].
-    pub kind: &'static str,
-    /// If `None`, the message bypasses the inbox: its handler runs on arrival.
-    pub service: Option<RandomDuration>,
-}
-
-impl KindService {
-    /// Stands for the requests of clients. Several protocols have a kind of message that is called `request`.
-    pub const CLIENT_REQUEST: &'static str = "client-request";
-
-    pub fn new(nodes: NodeSet, kind: &'static str, service: Option<RandomDuration>) -> KindService {
-        KindService { nodes, kind, service }
-    }
+    // The remaining settings follow from the protocol.
+    /// What the protocol declares about its leader. It changes measures, but no run.
+    pub leader_quorum: LeaderQuorum,
+    /// Whether [falsifying](crate::fault::Behaviour::Falsifying) nodes also send huge numbers, nodes that do not exist, and values
+    /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
+    pub has_bold_lies: bool,
+    /// Whether the protocol sends nothing but heartbeats without work. All its other messages then count towards the cost.
+    pub is_quiescent: bool,
+    /// Lets a [`Storm`](crate::storm::Storm) end the run. Messages that multiply, but are no copies of each other, may first fill
+    /// a queue of this length.
+    pub storm_queue_max: Option<u64>,
+    /// Lets a [`TimerStorm`](crate::timer_storm::TimerStorm) end the run.
+    pub timer_storm_limits: Option<TimerStormLimits>,
 }
 
 impl Settings {
-    #[must_use]
-    pub fn with_ordered_links(mut self, is_ordered: bool) -> Settings {
-        self.ordered_links = is_ordered;
-        self
-    }
-
-    #[must_use]
-    pub fn with_ordered_class(mut self, class: &str, is_ordered: bool) -> Settings {
-        self.ordered_classes.insert(class.to_string(), is_ordered);
-        self
-    }
-
-    #[must_use]
-    pub fn with_first_leader(mut self, node: Option<NodeId>) -> Settings {
-        self.first_leader = node;
-        self
-    }
-
-    #[must_use]
-    pub fn with_window(mut self, window: Option<WindowMargins>) -> Settings {
-        self.window = window;
-        self
-    }
-
-    #[must_use]
-    pub fn with_metered_periods(mut self, periods: Vec<MeteredPeriod>) -> Settings {
-        self.metered_periods = periods;
-        self
-    }
-
-    #[must_use]
-    pub fn with_roles(mut self, roles: Roles) -> Settings {
-        self.roles = roles;
-        self
-    }
-
-    #[must_use]
-    pub fn with_exploration(mut self, exploration: Option<Exploration>) -> Settings {
-        self.exploration = exploration;
-        self
-    }
-
-    #[must_use]
-    pub fn with_late_timers(mut self, timers: BTreeMap<NodeId, Outcomes<Nanos>>) -> Settings {
-        self.late_timers = timers;
-        self
-    }
-
-    #[must_use]
-    pub fn with_branches(mut self, branches: Vec<Branch>) -> Settings {
-        self.branches = branches;
-        self
+    /// The queries of [`Settings::event_queries`].
+    pub fn queries(&self) -> &[Query] {
+        self.event_queries.as_ref().map_or(&[], |asked| &asked.queries)
     }
 
     /// The lowest key that the population draws.
@@ -205,7 +145,6 @@ impl Settings {
     }
 
     /// The trace that the population replays. A population with a list of operations has none.
-    #[doc(hidden)]
     pub fn request_trace(&self, population: &Population) -> Option<&Arc<RequestTrace>> {
         self.request_traces.get(&population.number).filter(|_| !matches!(population.load_model, LoadModel::Listed { .. }))
     }
@@ -227,27 +166,5 @@ impl Settings {
     /// Whether the links of this class keep the order of messages.
     pub fn is_ordered(&self, class: &str) -> bool {
         self.ordered_classes.get(class).copied().unwrap_or(self.ordered_links)
-    }
-}
-
-impl Setup {
-    pub fn settings(&self) -> &Settings {
-        self.network.settings()
-    }
-
-    #[doc(hidden)]
-    pub fn settings_mut(&mut self) -> &mut Settings {
-        self.network.settings_mut()
-    }
-
-    /// Whether the run has faults, or may get some from a [`ReactiveNemesis`].
-    pub fn may_have_faults(&self) -> bool {
-        !self.faults.is_empty() || self.settings().may_add_faults()
-    }
-
-    /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.
-    #[must_use]
-    pub fn with_settings(self, settings: Settings) -> Setup {
-        Setup { network: self.network.with_settings(settings), ..self }
     }
 }

@@ -1,21 +1,23 @@
-//! The configuration of a run, apart from its protocol. This is plain data that the caller must validate: `quorate-lab` checks
+//! The configuration of a run, apart from its protocol. This is plain data that the caller must validate: `quorate-scenario` checks
 //! scenario files and reports errors with their positions.
 
 pub use crate::branch::Branch;
 use crate::clock::Spread;
 use crate::fault::{BurstLoss, Corruption, ScheduledFault};
+pub use crate::host_group::{HostGroup, KindService, OverflowPolicy, TimePerByte};
 use crate::id::{NodeId, NodeSet};
 use crate::latency::{Distribution, RandomDuration};
+use crate::network::LinkTables;
 use crate::random::{Probability, Purpose, RandomStreams};
 use crate::script::Script;
-pub use crate::settings::{KindService, Settings};
+pub use crate::settings::Settings;
 use crate::time::{Nanos, Time};
 use crate::topology::Topology;
 pub use crate::workload::{PlannedOperation, Population, Workload};
 use crate::world::configured_drift;
 use std::sync::Arc;
 
-/// The simulated system and the events planned for it. [`Setup::settings`] has further settings.
+/// The simulated system and the events planned for it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Setup {
     /// Determines all random choices of the run.
@@ -50,6 +52,7 @@ pub struct Setup {
     pub round: Nanos,
     /// Whether to check the state digests that replicas publish by recomputing them, at sampled events and at the end.
     pub verify: bool,
+    pub settings: Settings,
 }
 
 impl Setup {
@@ -72,12 +75,43 @@ impl Setup {
             records: false,
             round: crate::time::SECOND,
             verify: false,
+            settings: Settings::default(),
         }
     }
 
     /// The configured drift of a node's clock, ignoring faults, in parts per billion.
     pub fn usual_drift(&self, node: NodeId) -> i64 {
         configured_drift(&self.clocks, RandomStreams::from_seed(self.seed).stream(Purpose::Clock), node)
+    }
+
+    /// Whether the run has faults, or may get some from a [`ReactiveNemesis`](crate::nemesis::ReactiveNemesis).
+    pub fn may_have_faults(&self) -> bool {
+        !self.faults.is_empty() || self.settings.may_add_faults()
+    }
+
+    /// The bandwidths of shared links and of incoming interfaces.
+    pub fn inbound_bandwidths(&self) -> impl Iterator<Item = Bandwidth> {
+        let of_links = self.network.shared_links.iter().map(|link| link.bandwidth);
+        of_links.chain(self.hosts.iter().filter_map(|hosts| hosts.ingress))
+    }
+
+    /// Whether an inbound queue, or the loss of single packets, can drop a long message every time.
+    pub fn may_block_long_messages(&self) -> bool {
+        self.network.loses_packets || self.inbound_bandwidths().any(|bandwidth| bandwidth.queue_bytes.is_some())
+    }
+
+    /// The faults that the run would have with only its first `branch_count` branches.
+    pub(crate) fn faults_with_branches(&self, branch_count: usize) -> &[ScheduledFault] {
+        self.settings.faults_before_branches.get(branch_count).unwrap_or(&self.faults)
+    }
+
+    /// All sets of replicas that the setup names, except in faults and network changes.
+    pub(crate) fn node_sets(&self) -> impl Iterator<Item = &NodeSet> {
+        let clocks_and_hosts = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
+        let disks = self.disks.iter().map(|disks| &disks.nodes);
+        let homes = self.populations.iter().map(|population| &population.homes);
+        let roles_and_contacts = self.settings.roles.iter().map(|(_, nodes)| nodes).chain(&self.settings.contacts);
+        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes).chain(roles_and_contacts)
     }
 }
 
@@ -118,8 +152,12 @@ pub struct Network {
     pub clients_at_sites: bool,
     /// Changes of the topology, in ascending order of time.
     pub changes: Vec<ScheduledChange>,
-    /// Carries the [`Settings`], and the sampling tables built from `links`. Initialise it with `Default::default()`.
-    pub prepared: SetupExtension,
+    pub shared_links: Vec<SharedLink>,
+    /// For each entry of [`Sites::between`], an index into `shared_links`. May be empty.
+    pub shared_between: Vec<Option<u32>>,
+    /// Whether a probability of loss applies to each packet, on the links that have packets.
+    pub loses_packets: bool,
+    pub link_tables: LinkTables,
 }
 
 /// The maximum number of link classes between replicas.
@@ -142,12 +180,13 @@ impl Network {
             client_latency: None,
             clients_at_sites: false,
             changes: Vec::new(),
-            prepared: SetupExtension::default(),
+            shared_links: Vec::new(),
+            shared_between: Vec::new(),
+            loses_packets: false,
+            link_tables: LinkTables::default(),
         }
     }
 }
-
-pub use crate::compat::setup::SetupExtension;
 
 /// How messages reach replicas that are not neighbours.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -195,6 +234,16 @@ impl Link {
             bandwidth: None,
         }
     }
+}
+
+/// One queue for the messages of several pairs of nodes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SharedLink {
+    /// For reports, such as `eu to us`.
+    pub name: String,
+    /// The key of the scenario that sets the bandwidth.
+    pub key: &'static str,
+    pub bandwidth: Bandwidth,
 }
 
 /// Reorders messages by delaying some of them.
@@ -252,41 +301,6 @@ pub enum NetworkChange {
     Attach(NodeSet, NodeSet),
     /// These replicas move to another site: an index into [`Sites::members`], or `None` for no site.
     Move(NodeSet, Option<u16>),
-}
-
-/// The processing and network limits of the machines that run a group of replicas. Other replicas handle messages instantly.
-#[derive(Clone, PartialEq, Debug)]
-pub struct HostGroup {
-    /// A replica belongs to at most one group of hosts.
-    pub nodes: NodeSet,
-    /// The service time of a message or request. A host serves them one at a time in FIFO order, and the handler runs at the end
-    /// of the service time. Timers and completed writes bypass the queue. See also [`Settings::services_by_kind`].
-    pub service: Option<RandomDuration>,
-    /// The maximum number of messages and requests waiting or being handled. Unlimited if `None`.
-    pub inbox: Option<u32>,
-    pub overflow: OverflowPolicy,
-    /// The outgoing network interface. It carries all messages to other replicas, and responses to clients whose home is another
-    /// replica ([`Network::clients_at_sites`]). A paused host still transmits its queued messages; a crash loses them.
-    pub egress: Option<Bandwidth>,
-}
-
-impl HostGroup {
-    /// Hosts without a service time or limits, as a base for struct update syntax.
-    pub fn plain(nodes: NodeSet) -> HostGroup {
-        HostGroup { nodes, service: None, inbox: None, overflow: OverflowPolicy::Shed, egress: None }
-    }
-}
-
-/// What a host does when a message arrives at its full inbox.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum OverflowPolicy {
-    /// The host drops the message.
-    Shed,
-    /// The host runs out of memory and crashes.
-    Crash {
-        /// The time until the host restarts by itself, in ns. If `None`, only a fault can restart it.
-        restart_after: Option<Nanos>,
-    },
 }
 
 /// The disks of a group of replicas. All other disks are unlimited, and complete forced writes (`fsync`) instantly.

@@ -21,6 +21,8 @@ pub struct Stalls {
     pub by_option: ChunkMap<&'static str, Stall>,
     /// The waits before repeats that an adaptive timeout has made longer than configured.
     pub stretched: Stall,
+    /// Whether an operation has been retried after a [backoff](crate::Context::report_backoff).
+    pub has_retried: bool,
     /// By the option and the hash of the queue's key. None is empty.
     backlogs: ChunkMap<(&'static str, u64), Backlog>,
 }
@@ -31,15 +33,18 @@ impl Stalls {
         !self.backlogs.is_empty()
     }
 
-    pub(crate) fn set_backlog(&mut self, option: &'static str, queue: u64, length: u64, now: Time) {
+    /// Returns the number of waits that have ended.
+    pub(crate) fn set_backlog(&mut self, option: &'static str, queue: u64, length: u64, now: Time) -> u64 {
         let previous = match length {
             0 => self.backlogs.remove(&(option, queue)),
             _ => self.backlogs.insert((option, queue), Backlog { since: now, length }),
         };
-        let Some(previous) = previous else { return };
+        let Some(previous) = previous else { return 0 };
         let stall = self.by_option.entry(option).or_default();
-        stall.count += previous.length.saturating_sub(length);
+        let ended_count = previous.length.saturating_sub(length);
+        stall.count += ended_count;
         stall.total_ns += u128::from(previous.length) * u128::from(now.since(previous.since));
+        ended_count
     }
 
     pub(crate) fn add_stretched(&mut self, wait: Nanos) {

@@ -1,10 +1,8 @@
 //! Tests which chains of timers end a run, with limits far below the real ones.
 
-use quorate_engine::additions::{CutShort, HasAdditions};
-use quorate_engine::internal::end_timer_storms;
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::Ledger;
-use quorate_engine::outcome::Outcome;
+use quorate_engine::outcome::{CutShort, Outcome};
 use quorate_engine::setup::{PlannedOperation, Setup};
 use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
@@ -112,8 +110,8 @@ impl Actor for Ticker {
 }
 
 fn simulate(nodes: u32, duration: Nanos, options: (Reaction, Nanos), limits: Option<TimerStormLimits>) -> Outcome {
-    let mut run = (&Setup::plain(1, nodes, duration, Distribution::Constant { ns: 0 })).into();
-    limits.into_iter().for_each(|limits| end_timer_storms(&mut run, limits));
+    let mut run = Setup::plain(1, nodes, duration, Distribution::Constant { ns: 0 });
+    run.settings.timer_storm_limits = limits;
     let workload = Vec::<PlannedOperation<()>>::new().into();
     Simulation::<Ticker, Ledger>::start(run, &options, workload, None).complete().unwrap().outcome
 }
@@ -123,7 +121,7 @@ fn a_storm_ends_the_run_and_names_a_timer_of_its_chain() {
     for reaction in [Reaction::Repeats, Reaction::Flushes, Reaction::Alternates, Reaction::Passes, Reaction::Broadcasts] {
         for delay in [0, 1, 5 * MICROSECOND] {
             let outcome = simulate(3, 10 * SECOND, (reaction, delay), Some(LIMITS));
-            let Some(CutShort::TimerStorm(storm)) = &outcome.additions().cut_short else { panic!("{reaction:?}, {delay} ns") };
+            let Some(CutShort::TimerStorm(storm)) = &outcome.cut_short else { panic!("{reaction:?}, {delay} ns") };
             assert_eq!(storm.delay, delay, "{reaction:?}");
             assert!(storm.timer == "Tick" || reaction == Reaction::Alternates, "{reaction:?}: {storm:?}");
             assert!(outcome.events < 2 * LIMITS.events, "{reaction:?}: {} events", outcome.events);
@@ -142,7 +140,7 @@ fn other_runs_end_as_they_would_without_the_detector() {
         ("a short run", 1, 6 * MILLISECOND, (Reaction::Repeats, MICROSECOND)),
     ] {
         let outcome = simulate(nodes, duration, options, Some(LIMITS));
-        assert_eq!(outcome.additions().cut_short, None, "{case}");
+        assert_eq!(outcome.cut_short, None, "{case}");
         assert_eq!(outcome.digest, simulate(nodes, duration, options, None).digest, "{case}");
     }
 }

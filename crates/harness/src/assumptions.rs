@@ -1,7 +1,6 @@
 //! Properties of links and clocks on which the promises of several families depend.
 
 use crate::options::conditions::{Condition, Scope, custom};
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 
@@ -12,7 +11,7 @@ const LATENCY_QUANTILE: f64 = 0.999_999;
 pub fn round_trip(scope: &Scope<'_>) -> f64 {
     let setup = scope.job.setup;
     let latencies = setup.network.links.iter().map(|link| link.latency.quantile(LATENCY_QUANTILE));
-    let extras = setup.settings().delays_by_kind.values().map(|delay| delay.distribution().quantile(LATENCY_QUANTILE));
+    let extras = setup.settings.delays_by_kind.values().map(|delay| delay.distribution().quantile(LATENCY_QUANTILE));
     2.0 * (latencies.fold(0.0, f64::max) + extras.fold(0.0, f64::max))
 }
 
@@ -22,7 +21,7 @@ pub fn long_messages() -> Condition {
         let bandwidths = links.iter().map(|link| link.bandwidth).chain(hosts.iter().map(|hosts| hosts.egress));
         let loses_packets = links.iter().any(|link| link.packets.is_some() && !link.loss.is_never());
         !loses_packets
-            && !Bottlenecks::of(scope.job.setup.settings()).may_block_long_messages()
+            && !scope.job.setup.may_block_long_messages()
             && bandwidths.flatten().all(|bandwidth| bandwidth.queue_bytes.is_none())
     })
 }

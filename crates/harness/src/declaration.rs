@@ -11,7 +11,8 @@ use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::nemesis::FaultModel;
-use quorate_engine::{Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind, RunDescription};
+use quorate_engine::setup::Setup;
+use quorate_engine::{Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind};
 
 /// The options type of a declared protocol.
 pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
@@ -127,7 +128,7 @@ pub trait Declaration: 'static {
     const USES_RECORDED_SERVICE_TIMES: bool = false;
 
     /// Overrides [`Declaration::LEADER_QUORUM`] if that depends on the options.
-    fn leader_quorum(_options: &OptionsOf<Self>, _run: &RunDescription) -> LeaderQuorum {
+    fn leader_quorum(_options: &OptionsOf<Self>, _run: &Setup) -> LeaderQuorum {
         Self::LEADER_QUORUM
     }
 

@@ -3,7 +3,6 @@
 use crate::registry::{Report, ReportDetail};
 use crate::run::RunView;
 use quorate_check::wording::{group_thousands, join_with_and};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::groups::group_in_order;
 use quorate_engine::state::Datum;
 use quorate_engine::{Actor, NodeId, NodeSet};
@@ -17,7 +16,7 @@ const VALUE_CHARS_MAX: usize = 24;
 /// `describe` gives a clause that can follow "In the end,". It runs only for a report that someone will read.
 pub fn report_ending<A: Actor>(run: &RunView<'_, A>, report: &mut Report, describe: impl FnOnce() -> Option<String>) {
     if run.job.keep >= ReportDetail::Evidence && run.replicas.len() <= NODES_MAX && run.live().next().is_some() {
-        report.outcome.additions_mut().ending = describe();
+        report.outcome.ending = describe();
     }
 }
 

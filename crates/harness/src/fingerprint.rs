@@ -1,7 +1,6 @@
 //! A hash of a map that follows each change in constant time. See [`report_fingerprint`].
 
 use crate::registry::{Job, JobError, Report};
-use quorate_engine::internal::{allow_fingerprints, report_fingerprint};
 use quorate_engine::{Actor, Context, Wire};
 
 /// The wrapping sum of the hashes of a map's entries.
@@ -17,13 +16,13 @@ impl Fingerprint {
 
     /// Stands for `ctx.report_digest(map.wire_digest())`.
     pub fn report<A: Actor>(self, ctx: &mut Context<'_, A>, map: &impl Wire) {
-        report_fingerprint(ctx, self.0, || map.wire_digest());
+        ctx.report_fingerprint(self.0, || map.wire_digest());
     }
 }
 
 /// Wraps the `run` of a protocol whose actor reports a [`Fingerprint`].
 pub fn run_with_fingerprints(job: &Job<'_>, run: fn(&Job<'_>) -> Result<Report, JobError>) -> Result<Report, JobError> {
     let mut setup = job.setup.clone();
-    allow_fingerprints(&mut setup);
+    setup.settings.allows_fingerprints = !setup.verify;
     run(&Job { setup: &setup, ..*job })
 }

@@ -6,7 +6,6 @@ use crate::measurements::limits::after_last_fault;
 use crate::measurements::measured::{note_omission, omissions_of};
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::Fault;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
@@ -51,7 +50,7 @@ pub const TOLERATED_LOSS: f64 = 0.2;
 /// The reason why progress may take any time, if some links lose more than `tolerated_loss` of their messages, but not all.
 pub fn lossy_links(setup: &Setup, tolerated_loss: f64) -> Option<&'static str> {
     // However rarely a packet is lost, a long enough message never arrives.
-    let loses_packets = Bottlenecks::of(setup.settings()).loses_packets;
+    let loses_packets = setup.network.loses_packets;
     let tolerated = |link: &Link| if loses_packets && link.packets.is_some() { 0.0 } else { tolerated_loss };
     let is_lossy = |link: &Link| link.loss.to_f64() > tolerated(link) || link.bursts.is_some() || link.corruption.is_some();
     setup

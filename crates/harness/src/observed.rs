@@ -3,7 +3,6 @@
 use crate::declaration::Declaration;
 use crate::measurements::measured::note_omission;
 use crate::registry::{MetricInfo, Report};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::observations::Summary;
 use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
@@ -19,7 +18,7 @@ const STATISTICS: usize = 8;
 pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
     let empty = Summary::default();
     for metrics in declared.iter().copied().flatten() {
-        let summary = report.outcome.additions().observations.get(metrics[0].name).unwrap_or(&empty);
+        let summary = report.outcome.observations.get(metrics[0].name).unwrap_or(&empty);
         let [p50, p90, p99, p999, max] = [500, 900, 990, 999, 1_000].map(|permille| summary.quantile(permille));
         // A bound on the maximum must not hold while an older wait is under way.
         let max = max.into_iter().chain(oldest_wait(&report.outcome, metrics[0].name).map(|age| age as f64)).reduce(f64::max);
@@ -35,12 +34,12 @@ pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
 }
 
 fn oldest_wait(outcome: &Outcome, name: &'static str) -> Option<Nanos> {
-    outcome.additions().observations.unfinished_waits(name).min().map(|start| outcome.end().since(start))
+    outcome.observations.unfinished_waits(name).min().map(|start| outcome.end().since(start))
 }
 
 fn unfinished_waits(outcome: &Outcome, name: &'static str, finished: &Summary) -> Option<Omission> {
     let oldest = oldest_wait(outcome, name)?;
-    let count = outcome.additions().observations.unfinished_waits(name).count() as u64;
+    let count = outcome.observations.unfinished_waits(name).count() as u64;
     let longest_finished = finished.quantile(1_000).unwrap_or(0.0) as Nanos;
     Omission::of_waits(count, count + finished.count(), oldest, longest_finished)
 }

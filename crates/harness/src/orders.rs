@@ -5,9 +5,8 @@ use crate::judge::Finding;
 use crate::options::OptionRules;
 use crate::registry::{CheckInfo, Job, Report};
 use quorate_check::order::{Action, Event, Process, Property, Run, Scope, find_disorder};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::deliveries::{DeliveryEvent, expected_orders};
+use quorate_engine::deliveries::DeliveryEvent;
 use quorate_engine::{NodeId, UpdateId};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,7 +61,7 @@ fn name_message(message: u64) -> String {
 
 /// Judges the expected orders within each channel. Only the first delivery of a message at a node counts.
 pub fn judge_orders(job: &Job<'_>, report: &mut Report, channels: &dyn Fn() -> Vec<Vec<DeliveryEvent>>) {
-    let expected = expected_orders(job.setup.settings());
+    let expected = &job.setup.settings.expected_orders;
     if expected.is_empty() {
         return;
     }
@@ -85,7 +84,7 @@ pub fn judge_orders(job: &Job<'_>, report: &mut Report, channels: &dyn Fn() -> V
 
 /// Takes the updates that the replicas have applied as their deliveries, unless the protocol has judged the orders itself.
 pub(crate) fn judge_applied_updates(job: &Job<'_>, report: &mut Report) {
-    let Some(deliveries) = report.outcome.additions_mut().deliveries.take() else { return };
+    let Some(deliveries) = report.outcome.deliveries.take() else { return };
     if CHECKS.iter().all(|check| report.finding(check.name).is_none()) {
         judge_orders(job, report, &|| vec![deliveries.events().collect()]);
     }

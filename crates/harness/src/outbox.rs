@@ -1,7 +1,6 @@
 //! Holds back outgoing messages and responses until the node's log is durable.
 
 use crate::journal::{Journal, SyncQueue};
-use quorate_engine::context::repeats::is_repeating;
 use quorate_engine::{Actor, Context, NodeId, OpId};
 
 /// A node's log, plus the messages and responses that are waiting for it to become durable. Holding them back ensures that no
@@ -41,7 +40,7 @@ impl<M, R> Outbox<M, R> {
 
     /// Sends a message as soon as all records appended so far are durable.
     pub fn send<A: Actor<Message = M, Response = R>>(&mut self, ctx: &mut Context<'_, A>, to: NodeId, message: M) {
-        let outgoing = if is_repeating(ctx) { Outgoing::Repeat(to, message) } else { Outgoing::Message(to, message) };
+        let outgoing = if ctx.is_repeating() { Outgoing::Repeat(to, message) } else { Outgoing::Message(to, message) };
         self.send_when_durable(ctx, outgoing);
     }
 

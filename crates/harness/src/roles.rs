@@ -2,15 +2,16 @@
 
 use crate::options::OptionError;
 use crate::registry::JobError;
-use quorate_engine::{NodeSet, Roles, RunDescription};
+use quorate_engine::setup::Setup;
+use quorate_engine::{NodeSet, Roles};
 
 /// Ensures that every node has one of the `declared` roles, and every role has a node. Accepts any roles if the protocol declares
 /// none.
-pub(crate) fn assign(mut run: RunDescription, declared: &[&str]) -> Result<RunDescription, JobError> {
+pub(crate) fn assign(mut run: Setup, declared: &[&str]) -> Result<Setup, JobError> {
     let invalid = |message| JobError::Options(OptionError { field: "roles", message });
     match declared {
         [] => {}
-        _ if run.settings.roles.is_empty() => run.settings_mut().roles = default_roles(run.nodes, declared).map_err(invalid)?,
+        _ if run.settings.roles.is_empty() => run.settings.roles = default_roles(run.nodes, declared).map_err(invalid)?,
         _ => validate(&run.settings.roles, run.nodes, declared).map_err(invalid)?,
     }
     Ok(run)

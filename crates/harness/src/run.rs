@@ -17,22 +17,19 @@ use crate::{history, judge, liveness, observed, roles};
 use quorate_check::history::History;
 use quorate_check::history::Model;
 use quorate_check::{Verdict, eventual};
-use quorate_engine::actions::costs::expected_costs;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
-use quorate_engine::internal::{end_storms, end_timer_storms};
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
+use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
 use quorate_engine::simulate::{Run, Simulation};
 use quorate_engine::timer_storm::TimerStormLimits;
 use quorate_engine::trace::{OperationTexts, Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{Actor, Monitor, NodeId, NodeSet, RunDescription};
+use quorate_engine::{Actor, Monitor, NodeId, NodeSet};
 use std::fmt::Debug;
 use std::rc::Rc;
 
@@ -130,7 +127,7 @@ fn describe_operations<D: Declaration>(options: &OptionsOf<D>, client_calls: &[C
 
 /// Whether the job expects a check of cost, which only the type-erased engine judges.
 fn judges_costs<D: Declaration>(job: &Job<'_>) -> bool {
-    !D::Actor::COST_CHECKS.checks().is_empty() && !expected_costs(job.setup.settings()).is_empty()
+    !D::Actor::COST_CHECKS.checks().is_empty() && !job.setup.settings.expected_costs.is_empty()
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
@@ -194,7 +191,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
     // This comes last, because `D::report` may replace the list of metrics.
     observed::add_metrics(&mut report, D::OBSERVED);
     liveness::qualify_unanswered(&mut report);
-    report.outcome.ledger.declare_marks(D::MARKS);
+    report.outcome.observations.declare_marks(D::MARKS);
     attach_history(job, &mut report, &history);
     report
 }
@@ -202,7 +199,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
 /// A check that follows updates by their ids cannot see the loss of one whose id another has. Checks of the history use no ids.
 fn doubt_checks_of_update_ids(report: &mut Report, history_checks: &[&str]) {
     let is_reuse = |finding: &judge::Finding| finding.check == UNIQUE_UPDATES && finding.status == Status::Violated;
-    if report.outcome.violations.is_empty() || !report.outcome.findings().iter().any(is_reuse) {
+    if report.outcome.violations.is_empty() || !report.outcome.findings.iter().any(is_reuse) {
         return;
     }
     let uses_ids = |check| [CONVERGES.name, judge::NOTHING_LOST.name].contains(&check) && !history_checks.contains(&check);
@@ -230,8 +227,7 @@ fn start_report(job: &Job<'_>, outcome: Outcome, final_states: Option<FinalState
             report.outcome.convergence.mark_not_converged();
             report.outcome.messages_to_convergence = None;
             if job.keep >= ReportDetail::Evidence {
-                report.outcome.additions_mut().state_difference =
-                    describe_difference(&final_states.replicas, final_states.state_of);
+                report.outcome.state_difference = describe_difference(&final_states.replicas, final_states.state_of);
             }
         }
         report.judge(CONVERGES, finding);
@@ -253,7 +249,7 @@ fn add_monitored(report: &mut Report, property: &'static str) {
 }
 
 fn add_cost_checks(report: &mut Report) {
-    for seen in report.outcome.additions().cost_cases.clone() {
+    for seen in report.outcome.cost_cases.clone() {
         let (name, case_count) = (seen.check, seen.cases.unwrap_or(0) as usize);
         let finding = seen.or_else(|| judge::monitored(name, &report.outcome).with_cases(case_count));
         report.judge(name, finding);
@@ -302,8 +298,8 @@ pub fn validate<D: Declaration>(job: &Job<'_>) -> Result<(), JobError> {
 /// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.
 #[inline(never)]
 pub(crate) fn counts_values<D: Declaration>(job: &Job<'_>) -> bool {
-    let Ok(run) = roles::assign(job.setup.into(), D::ROLES) else { return true };
-    D::options(&Job { setup: &run.into(), ..*job }).map_or(true, |options| D::counts_values(&options))
+    let Ok(run) = roles::assign(job.setup.clone(), D::ROLES) else { return true };
+    D::options(&Job { setup: &run, ..*job }).map_or(true, |options| D::counts_values(&options))
 }
 
 /// An actor that never writes to disk has a zero-sized record type.
@@ -313,7 +309,7 @@ pub(crate) const fn has_disk<D: Declaration>() -> bool {
 
 /// The arguments of a driver.
 pub struct Prepared<D: Declaration> {
-    pub run: RunDescription,
+    pub run: Setup,
     /// The run as the declaration sees it in a [`Job`].
     pub setup: Setup,
     pub options: OptionsOf<D>,
@@ -326,19 +322,19 @@ pub fn prepare<D: Declaration>(
     job: &Job<'_>,
     options_of: impl Fn(&Job<'_>) -> Result<OptionsOf<D>, OptionError>,
 ) -> Result<Prepared<D>, JobError> {
-    let mut run = roles::assign(job.setup.into(), D::ROLES)?;
-    run.is_quiescent = D::IS_QUIESCENT;
-    end_storms(&mut run, STORM_QUEUE_MAX);
-    end_timer_storms(&mut run, TimerStormLimits::COMPILED);
+    let mut run = roles::assign(job.setup.clone(), D::ROLES)?;
+    run.settings.is_quiescent = D::IS_QUIESCENT;
+    run.settings.storm_queue_max = Some(STORM_QUEUE_MAX);
+    run.settings.timer_storm_limits = Some(TimerStormLimits::COMPILED);
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
     if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
-        let options = options_of(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;
+        let options = options_of(&Job { setup: &run, ..*job }).map_err(JobError::Options)?;
         let (facts, messages) = D::nemesis_events(&options);
         let fault_model = D::fault_model(&options, run.nodes);
-        run.has_bold_lies = has_liars && fault_model.tolerates(FaultClass::Byzantine);
-        expand_preset_of(&mut run, ProtocolProfile::new(facts, messages, D::writes_records(&options), fault_model));
+        run.settings.has_bold_lies = has_liars && fault_model.tolerates(FaultClass::Byzantine);
+        expand_preset(&mut run, ProtocolProfile::new(facts, messages, D::writes_records(&options), fault_model));
     }
-    let setup = Setup::from(run.clone());
+    let setup = run.clone();
     let job = &Job { setup: &setup, ..*job };
     let options = options_of(job).map_err(JobError::Options)?;
     crate::settings::check(job, D::NAME, D::FIRST_LEADER_REFUSAL, D::counts_values(&options)).map_err(JobError::Options)?;
@@ -348,7 +344,7 @@ pub fn prepare<D: Declaration>(
     given_values::check(job, &workload.planned, D::counts_values(&options) || !is_sum_or_set)?;
     initial::prepare::<D>(&mut run, &options)?;
     let leader_quorum = D::leader_quorum(&options, &run);
-    quorate_engine::internal::set_leader_quorum(run.settings_mut(), leader_quorum);
+    run.settings.leader_quorum = leader_quorum;
     Ok(Prepared { run, setup, options, workload })
 }
 

@@ -14,7 +14,7 @@ pub const VALUE_SIZE: &str = "workload.value-size";
 /// # Errors
 /// If the scenario places the first leader on another node.
 pub fn check_first_leader(job: &Job<'_>, count: u32, role: &str) -> Result<(), OptionError> {
-    match job.setup.settings().first_leader {
+    match job.setup.settings.first_leader {
         Some(node) if node.0 >= count => {
             let message = format!("node {} cannot lead; choose one of the {role}, which are the nodes 0..{count}", node.0);
             Err(OptionError { field: FIRST_LEADER, message })
@@ -24,7 +24,7 @@ pub fn check_first_leader(job: &Job<'_>, count: u32, role: &str) -> Result<(), O
 }
 
 pub fn check(job: &Job<'_>, protocol: &str, leader_refusal: Option<&str>, counts_values: bool) -> Result<(), OptionError> {
-    let settings = job.setup.settings();
+    let settings = &job.setup.settings;
     if let (Some(_), Some(reason)) = (settings.first_leader, leader_refusal) {
         let message = format!("{protocol} cannot place its first leader, because {reason}; remove this key");
         return Err(OptionError { field: FIRST_LEADER, message });

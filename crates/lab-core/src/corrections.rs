@@ -2,7 +2,6 @@
 //! corrected result from a false one. A new correction gets a row in [`CORRECTIONS`], and a case in `crates/cli/tests/stored/`.
 
 use quorate_engine::fault::Fault;
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
 use quorate_harness::registry::Nature;
@@ -196,5 +195,5 @@ fn has_fault(plan: &Plan, is_of_kind: fn(&Fault) -> bool) -> bool {
     plan.timeline.iter().any(|scheduled| is_of_kind(&scheduled.fault))
         || plan.nemesis.is_some()
         || !plan.network.changes.is_empty()
-        || !NamedStep::all(plan.settings()).is_empty()
+        || !plan.settings.steps.is_empty()
 }

@@ -17,7 +17,7 @@ use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTa
 use crate::sweep::{Axis, Sweep};
 use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};
 use quorate_engine::Time;
-use quorate_engine::state::log::{StateDetail, limit_states, request_states};
+use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_run::run::{RunFailure, RunReport, StoppingTest};
 use quorate_scenario::expect::Expectation;
@@ -75,7 +75,7 @@ pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, plan: &Plan, run: &RunR
 /// # Errors
 /// Like [`quorate_run::run::run_seed`].
 pub fn trace_seed_as_released(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    quorate_run::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::compat::sync_causes::link_syncs_across_crashes)
+    quorate_run::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::stored::link_syncs_across_crashes)
 }
 
 /// Like [`quorate_run::run::trace_seed`], with the states of the nodes. Programs have none.
@@ -94,9 +94,9 @@ pub fn trace_with_states(
         selection,
         match detail {
             _ if plan.protocol.is_opaque => |_| (),
-            StateDetail::Declared => |settings| request_states(settings, StateDetail::Declared),
-            StateDetail::Private => |settings| request_states(settings, StateDetail::Private),
-            StateDetail::Moments => |settings| request_states(settings, StateDetail::Moments),
+            StateDetail::Declared => |settings| settings.traced_states = Some(StateDetail::Declared),
+            StateDetail::Private => |settings| settings.traced_states = Some(StateDetail::Private),
+            StateDetail::Moments => |settings| settings.traced_states = Some(StateDetail::Moments),
         },
     )
 }
@@ -104,7 +104,7 @@ pub fn trace_with_states(
 /// Like [`trace_with_states`], with all state, but only in these periods.
 pub fn trace_periods(plan: &Plan, seed: u64, selection: TraceSelection, periods: Vec<(Time, Time)>) -> Result<Trace, RunFailure> {
     let mut plan = plan.for_seed(seed).into_owned();
-    limit_states(plan.settings_mut(), periods);
+    plan.settings.state_periods = periods;
     trace_with_states(&plan, seed, selection, StateDetail::Private).map(|(_, trace)| trace)
 }
 

@@ -167,13 +167,9 @@ fn schedules_and_features_leave_a_branched_run_as_it_is() {
                 let schedule = write_out(&plan, seed, scope).unwrap();
                 assert_eq!(simulate(&schedule, seed).unwrap().digest, digest, "{}, seed {seed}, {scope:?}", plan.name);
             }
-            plan.settings_mut().records_features = true;
+            plan.settings.records_features = true;
             let outcome = simulate(&plan, seed).unwrap();
-            assert!(
-                outcome.digest == digest && outcome.ledger.observations().features().len() > 10,
-                "{}, seed {seed}",
-                plan.name
-            );
+            assert!(outcome.digest == digest && outcome.observations.features().len() > 10, "{}, seed {seed}", plan.name);
         }
     }
 }

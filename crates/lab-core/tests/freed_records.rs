@@ -3,7 +3,6 @@
 use crate::common::parse_valid;
 use crate::draw::try_parse;
 use quorate_effort::effort;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::disk::Retention;
 use quorate_harness::objects::register::{Register, Request, Response};
 use quorate_harness::prelude::*;
@@ -146,7 +145,7 @@ fn the_built_in_protocols_recover_the_same_without_their_freed_records() {
         for seed in 1..=effort(1, 200) {
             let [all, kept] = plans.each_ref().map(|plan| run_seed(plan, seed, Verify::IfExpected).unwrap().outcome);
             assert_eq!(all.digest, kept.digest, "{options}, seed {seed}");
-            assert!(all.additions().records_withheld == 0 && kept.additions().records_withheld > 0, "{options}, seed {seed}");
+            assert!(all.records_withheld == 0 && kept.records_withheld > 0, "{options}, seed {seed}");
         }
     }
 }

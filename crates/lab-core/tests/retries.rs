@@ -1,7 +1,6 @@
 //! Tests the counts of retries against a calculation from the trace, which knows a repeat only by its content.
 
 use crate::common::parse_scenario;
-use quorate_engine::internal::traced_retry;
 use quorate_engine::trace::{Trace, TraceEventKind, TraceSelection};
 use quorate_run::run::{Verify, run_seed, trace_seed};
 use quorate_scenario::expect::RunResults;
@@ -55,7 +54,7 @@ fn count(flags: &[&str]) -> [usize; 3] {
     let (run, trace) = trace_seed(&plan, 1, TraceSelection::default()).unwrap();
     assert_eq!(run.metrics, run_seed(&plan, 1, Verify::IfExpected).unwrap().metrics, "a trace avoids the fast path");
     let expected = retries_by_content(&trace);
-    let marked = (0..trace.events.len() as u32).filter(|message| traced_retry(&trace, *message).is_some());
+    let marked = (0..trace.events.len() as u32).filter(|message| trace.retry_cause(*message).is_some());
     assert_eq!(marked.collect::<Vec<_>>(), expected.keys().copied().collect::<Vec<_>>());
     let metric = |name| run.metric(name).unwrap() as usize;
     assert_eq!(metric("messages(role = retry)"), expected.len());

@@ -148,18 +148,16 @@ fn invalid_schedules_are_reported() {
 
 #[test]
 fn a_limit_discards_only_a_script_that_is_too_long() {
-    use quorate_engine::additions::HasAdditions;
-    use quorate_engine::internal::limit_recorded_script;
     let plans = swarm_plans();
     let plan = plans[0].for_seed(1);
     let length = write_out(&plan, 1, ScheduleScope::Run).unwrap().to_json()["schedule"].to_string().len();
     for (bytes_max, is_too_long) in [(length, false), (length / 4, true)] {
         let mut setup = plan.setup(1);
         setup.records = true;
-        limit_recorded_script(&mut setup, bytes_max);
+        setup.settings.script_bytes_max = Some(bytes_max);
         let outcome = (plan.protocol.run)(&plan.job(&setup, &plan.options_of(1))).unwrap().outcome;
         assert_eq!(outcome.digest, simulate(&plan, 1).unwrap().digest);
-        assert_eq!(outcome.additions().is_script_too_long, is_too_long);
+        assert_eq!(outcome.is_script_too_long, is_too_long);
         assert_eq!(outcome.record.unwrap().script.is_empty(), is_too_long);
     }
 }

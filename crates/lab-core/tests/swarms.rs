@@ -3,7 +3,6 @@
 use crate::common::parse_valid;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
-use quorate_engine::state::initial::Initial;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{LoadModel, Population, ReplicaChoice};
 use quorate_harness::options::tuning::tunings;
@@ -96,10 +95,10 @@ fn features_of(entry: &ProtocolRef) -> Vec<Feature> {
         (true, feature("crashes", |run| run.has_fault(|fault| matches!(fault, Fault::Restart(_))))),
         (true, feature("pauses", |run| run.has_fault(|fault| matches!(fault, Fault::Pause(_))))),
         (true, feature("partitions", |run| run.has_fault(|fault| matches!(fault, Fault::Partition(..))))),
-        (true, feature("ordered links", |run| run.setup.settings().ordered_links)),
+        (true, feature("ordered links", |run| run.setup.settings.ordered_links)),
         (true, feature("a burst of writes at one node", |run| run.setup.populations.iter().any(|clients| run.is_burst(clients)))),
         (entry.records, feature("small disks", has_capacity)),
-        (has_initial_state, feature("[initial]", |run| Initial::of(run.setup.settings()).is_some())),
+        (has_initial_state, feature("[initial]", |run| run.setup.settings.initial.is_some())),
         (entry.rules().allows_any_topology(), feature("a sparse topology", |run| run.setup.network.topology != Topology::Mesh)),
     ];
     let supported = of_worlds.into_iter().filter_map(|(is_supported, feature)| is_supported.then_some(feature));

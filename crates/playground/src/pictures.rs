@@ -1,8 +1,6 @@
 //! What the pictures of the playground and of the command need both from a run's report and from its trace.
 
 use quorate_engine::NodeId;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::internal::graphs_over_time;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab_core::figures::run_data::draw_with_operation_names;
@@ -25,7 +23,7 @@ const TOPOLOGIES_MAX: usize = 50;
 pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> Value {
     let mut data = viewer_data(trace, run_info);
     for lane in data["lanes"].as_array_mut().into_iter().flatten().filter(|lane| lane["role"].is_null()) {
-        let role = lane["node"].as_u64().and_then(|node| report.outcome.additions().implied_roles.role_of(NodeId(node as u32)));
+        let role = lane["node"].as_u64().and_then(|node| report.outcome.implied_roles.role_of(NodeId(node as u32)));
         lane["role"] = role.into();
     }
     data["topologies"] = topologies(&report.outcome).into();
@@ -34,7 +32,7 @@ pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> 
 
 fn topologies(outcome: &Outcome) -> Vec<Value> {
     let mut versions = Vec::new();
-    for (from, graph) in graphs_over_time(outcome.faults()) {
+    for (from, graph) in outcome.faults().graphs_over_time() {
         if graph.edge_count() > LINKS_MAX || versions.len() == TOPOLOGIES_MAX {
             return Vec::new();
         }

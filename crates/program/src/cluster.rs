@@ -20,7 +20,7 @@ use crate::records::Records;
 use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::events::{EventSource, Query, event_queries};
+use quorate_engine::events::{EventSource, Query};
 use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::Setup;
@@ -117,7 +117,7 @@ impl Shared {
                     .links
                     .iter()
                     .all(|link| link.loss.is_never() && link.bursts.is_none() && link.corruption.is_none()),
-            has_ordered_links: setup.settings().ordered_links,
+            has_ordered_links: setup.settings.ordered_links,
             has_wipes: setup
                 .faults
                 .iter()
@@ -219,15 +219,15 @@ const NAME_LENGTH_MAX: usize = 40;
 impl Kinds {
     /// Starts with the kinds that triggers, service times, delays and measures name, because the engine looks them up before the run.
     fn named_in(setup: &Setup) -> Kinds {
-        let patterns = setup.settings().nemesis.iter().flat_map(|nemesis| &nemesis.kinds);
+        let patterns = setup.settings.nemesis.iter().flat_map(|nemesis| &nemesis.kinds);
         let events = setup.faults.iter().filter_map(|fault| Some(fault.trigger.as_ref()?.event));
         let triggering = events.chain(patterns.flat_map(|kind| kind.events.iter().copied())).filter_map(|event| match event {
             TriggerEvent::Sent(name) | TriggerEvent::Received(name) => Some(name),
             _ => None,
         });
-        let served = setup.settings().services_by_kind.iter().map(|service| service.kind);
-        let served = served.chain(setup.settings().delays_by_kind.keys().copied());
-        let selections = event_queries(setup.settings()).iter().flat_map(Query::selections);
+        let served = setup.hosts.iter().flat_map(|hosts| &hosts.services_by_kind).map(|service| service.kind);
+        let served = served.chain(setup.settings.delays_by_kind.keys().copied());
+        let selections = setup.settings.queries().iter().flat_map(Query::selections);
         let of_messages = selections.filter(|selection| selection.source == EventSource::Messages);
         let measured = of_messages.flat_map(|selection| selection.kinds.iter().flatten().copied());
         let names: ChunkSet<&str> = triggering

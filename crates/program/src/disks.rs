@@ -68,7 +68,7 @@ pub(crate) fn declare_rules(rules: &mut OptionRules, has_machines: &Condition) {
 /// A condition does not see the faults of a reactive nemesis.
 fn has_fault(scope: &Scope<'_>, name: &str) -> bool {
     let setup = scope.job.setup;
-    setup.settings().nemesis.is_some() || setup.faults.iter().any(|planned| planned.fault.name() == name)
+    setup.settings.nemesis.is_some() || setup.faults.iter().any(|planned| planned.fault.name() == name)
 }
 
 impl DiskOptions {

@@ -27,7 +27,6 @@ use crate::workloads::{Request, Response};
 use probe_reaction::ProbeReaction;
 use quorate_engine::actor::TimerRole;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::end_timer_storms;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::setup::{Setup, Workload};
 use quorate_engine::simulate::Simulation;
@@ -196,9 +195,9 @@ pub(crate) fn start_simulation(
     workload: Workload<Request>,
     selection: Option<TraceSelection>,
 ) -> Simulation<Node, Ledger> {
-    let mut run = setup.into();
+    let mut run = setup.clone();
     // Shorter sleeps pass within a slice of 50 µs, so the engine sees one timer for each slice.
-    end_timer_storms(&mut run, TimerStormLimits { interval_max: 60 * MICROSECOND, ..TimerStormLimits::HOSTED });
+    run.settings.timer_storm_limits = Some(TimerStormLimits { interval_max: 60 * MICROSECOND, ..TimerStormLimits::HOSTED });
     Simulation::start(run, shared, workload, selection)
 }
 

@@ -291,7 +291,7 @@ impl Options {
         let is_portable = values.flag(PORTABLE) && !values.flag(REAL_TIME);
         Ok(Options {
             duties,
-            roles: job.setup.settings().roles.clone(),
+            roles: job.setup.settings.roles.clone(),
             has_machines,
             wants_records: false,
             shows_real_folder: false,

@@ -42,7 +42,7 @@ impl Duties {
     }
 
     pub(crate) fn of_all_nodes(job: &Job<'_>) -> Result<Vec<Duties>, OptionError> {
-        let roles = &job.setup.settings().roles;
+        let roles = &job.setup.settings.roles;
         if let Some(name) = job.options.table_names(ROLE).find(|name| roles.get(name).is_none()) {
             let message = format!("no node has the role {name:?}; list its nodes under [roles], such as {name} = \"0..3\"");
             return Err(OptionError::at(&format!("{ROLE}.{name}"), message));
@@ -63,7 +63,7 @@ impl Duties {
         if first_words == [None, None] && !runs_test || first_words.iter().flatten().any(|word| word.is_empty()) {
             let whose = match role {
                 _ if job.options.table_paths().is_empty() => String::new(),
-                None if !job.setup.settings().roles.is_empty() => {
+                None if !job.setup.settings.roles.is_empty() => {
                     format!(" for node {node}, which has no role ([roles] lists nodes, not counts)")
                 }
                 _ => format!(" for node {node}"),

@@ -17,9 +17,8 @@ use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs}
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::Violation;
-use quorate_engine::events::{EventSource, Query, event_queries};
+use quorate_engine::events::{EventSource, Query};
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
-use quorate_engine::internal::set_leader_quorum;
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::Run;
@@ -97,8 +96,9 @@ fn complete_setup(job: &Job<'_>) -> Result<Setup, Abort> {
     let (is_real_time, facts) = (options.is_real_time, NodeFact::kinds(options.has_leaders()));
     let model =
         if is_real_time { FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps) } else { FaultModel::CRASH_RECOVERY };
-    let mut setup = expand_preset(job.setup, ProtocolProfile::new(facts, &[], false, model)).unwrap_or_else(|| job.setup.clone());
-    set_leader_quorum(setup.settings_mut(), leader_quorum_named(job.options.choice(LEADER_QUORUM)));
+    let mut setup = job.setup.clone();
+    expand_preset(&mut setup, ProtocolProfile::new(facts, &[], false, model));
+    setup.settings.leader_quorum = leader_quorum_named(job.options.choice(LEADER_QUORUM));
     Ok(setup)
 }
 
@@ -160,7 +160,7 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             "a program's folder is a real one; remove [disks], and the faults of disks other than wipe, or set machines = true",
         ));
     }
-    let mut measured = event_queries(job.setup.settings()).iter().flat_map(Query::selections);
+    let mut measured = job.setup.settings.queries().iter().flat_map(Query::selections);
     if !options.has_machines && measured.any(|selection| selection.source == EventSource::ForcedWrites) {
         return Err(invalid(COMMAND, "a program's folder is a real one, so forced_writes(…) sees nothing; set machines = true"));
     }
@@ -181,7 +181,7 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
     if has_fault(Fault::is_falsifying) {
         return Err(invalid(COMMAND, "a program's messages cannot be falsified; remove falsifying"));
     }
-    if has_fault(|fault| matches!(fault, Fault::Byzantine(_, behaviour) if behaviour.as_twins().is_some())) {
+    if has_fault(|fault| matches!(fault, Fault::Byzantine(_, Behaviour::Twins(_)))) {
         return Err(invalid(COMMAND, "a running program cannot be copied; remove twins"));
     }
     if options.is_real_time && (!clocks.is_empty() || has_fault(|fault| matches!(fault, Fault::ClockJump(..) | Fault::Drift(..))))

@@ -7,7 +7,6 @@ use crate::objects::Offer;
 use crate::run;
 use crate::value::Value;
 use crate::worker::{Access, Silence, Worker, frame_of, interpreter};
-use quorate_engine::internal::scenario_id;
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
@@ -232,7 +231,7 @@ impl Class {
     /// Only the first run of a scenario with a seed prints and writes files. A run that is not measured, such as the one that
     /// confirms a failure, is taken for a repetition of any other with its seed.
     pub(crate) fn claim_output(&self, setup: &Setup) -> Access {
-        let (seed, scenario) = (setup.seed, scenario_id(setup));
+        let (seed, scenario) = (setup.seed, setup.settings.scenario_id);
         let mut originals = lock(&self.originals);
         let mut of_seed = originals.range((seed, None)..=(seed, Some(u64::MAX)));
         if of_seed.any(|(_, other)| scenario.is_none() || other.is_none() || *other == scenario) {

@@ -14,7 +14,6 @@ use crate::timers::Payload;
 use crate::timers::{SLOTS, Slot, Timers};
 use crate::value::{Collection, Value};
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::internal::{initial_state, report_sighting};
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::SECOND;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
@@ -245,7 +244,7 @@ fn follow_elements(ctx: &mut Ctx<'_>, change: impl FnOnce(&mut Elements) -> Vec<
     let session = ctx.options();
     if !session.class.description.tracks_updates && !session.is_search() {
         let sightings = change(&mut session.elements.borrow_mut());
-        sightings.into_iter().for_each(|(operation, replaced)| report_sighting(ctx, operation, replaced));
+        sightings.into_iter().for_each(|(operation, replaced)| ctx.report_sighting(operation, replaced));
     }
 }
 
@@ -303,7 +302,7 @@ impl Actor for Node {
         let records = Value::Items(Collection::List, records.iter().map(|record| record.value().clone()).collect());
         let handler =
             if ctx.restarts() > 0 && ctx.options().class.description.has_log { "on_start or on_recover" } else { "on_start" };
-        let given = initial_state(ctx).map(|state| Datum::map(state.iter().map(|(name, value)| (name, value.clone()))));
+        let given = ctx.initial_state().map(|state| Datum::map(state.iter().map(|(name, value)| (name, value.clone()))));
         self.handle(ctx, Command::Start, handler, &crate::state::to_python(&given.into()), Body::Tree(&records));
     }
 

@@ -8,17 +8,16 @@ use crate::objects::{Offer, Request, Response};
 use crate::scenario_checks::ScenarioChecks;
 use crate::session::{Channel, Mode, Shared};
 use crate::worker::Access;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::convergence::blur::Unseen;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
-use quorate_engine::internal::{end_storms, end_timer_storms};
 use quorate_engine::nemesis::FaultModel;
+use quorate_engine::setup::Setup;
 use quorate_engine::timer_storm::TimerStormLimits;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
-use quorate_engine::{FactKind, LeaderQuorum, MessageKind, OpId, RunDescription, Time};
+use quorate_engine::{FactKind, LeaderQuorum, MessageKind, OpId, Time};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
 use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT, leader_quorum_named};
@@ -50,7 +49,7 @@ impl Declaration for Python {
         session.class.description.has_state
     }
 
-    fn leader_quorum(session: &Shared, _: &RunDescription) -> LeaderQuorum {
+    fn leader_quorum(session: &Shared, _: &Setup) -> LeaderQuorum {
         session.class.description.leader_quorum.as_deref().map_or(LeaderQuorum::Unknown, leader_quorum_named)
     }
 
@@ -110,7 +109,7 @@ impl Declaration for Python {
 
 /// Marks the headline measures that depend on what the class has not declared.
 fn limit_headlines(session: &Shared, report: &mut Report) {
-    let Some(headlines) = &mut report.outcome.additions_mut().headlines else { return };
+    let Some(headlines) = &mut report.outcome.headlines else { return };
     if headlines.operations.successful_updates > 0 && session.updates.borrow().are_unseen() {
         headlines.waits = Some(HeadlineWaits { unseen: Unseen::ALL, ..HeadlineWaits::default() });
     }
@@ -126,7 +125,7 @@ fn judge_updates(run: &RunView<'_, Node>, report: &mut Report) {
         // States that differ do not tell which of several updates they lack.
         if convergence.missing > 1 {
             convergence.missing = 0;
-            report.outcome.additions_mut().lags.clear();
+            report.outcome.lags.clear();
         }
         return;
     }
@@ -324,15 +323,15 @@ pub(crate) fn attempt<T>(
     configure: impl FnOnce(&Shared),
     driver: Driver<'_, T>,
 ) -> Result<T, JobError> {
-    if !job.setup.settings().value_size.is_default() && !class.description.counts_values {
+    if !job.setup.settings.value_size.is_default() && !class.description.counts_values {
         let message = "the class does not say what carries values; give it a @staticmethod count_client_values(data) that counts \
                        those in a message or record";
         return Err(JobError::Options(OptionError { field: VALUE_SIZE, message: message.to_string() }));
     }
     let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job, |job| Shared::new(class, job))?;
-    run.is_quiescent = class.protocol.is_quiescent;
-    end_storms(&mut run, STORM_QUEUE_MAX);
-    end_timer_storms(&mut run, TimerStormLimits::HOSTED);
+    run.settings.is_quiescent = class.protocol.is_quiescent;
+    run.settings.storm_queue_max = Some(STORM_QUEUE_MAX);
+    run.settings.timer_storm_limits = Some(TimerStormLimits::HOSTED);
     configure(&session);
     driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
 }

@@ -202,10 +202,10 @@ impl Shared {
         };
         let options = class.protocol.options.iter().filter(|field| !field.name.contains('.'));
         let options = options.map(|field| (Value::text(field.name), option(field)));
-        let roles = job.setup.settings().roles.iter();
+        let roles = job.setup.settings.roles.iter();
         let roles =
             roles.map(|(role, nodes)| (Value::text(role), Value::tuple(nodes.iter().map(|node| Value::Int(node.0.into())))));
-        let regions = job.setup.settings().regions.iter();
+        let regions = job.setup.settings.regions.iter();
         let regions = regions.flat_map(|(name, nodes)| nodes.iter().map(|node| (Value::Int(node.0.into()), Value::text(name))));
         let operations = Operations::of_job(job, class.protocol.options)?;
         let is_trial = job.setup.duration <= 1;
@@ -220,7 +220,7 @@ impl Shared {
             timers: RefCell::default(),
             checks: ScenarioChecks::of_job(job, class, &operations)?,
             operations,
-            supervisor: job.setup.settings().exploration.as_ref().and_then(|exploration| exploration.supervisor.clone()),
+            supervisor: job.setup.settings.exploration.as_ref().and_then(|exploration| exploration.supervisor.clone()),
             terminal: RefCell::default(),
             updates: RefCell::default(),
             neighbours: RefCell::default(),

@@ -1,6 +1,7 @@
 //! Calls a plan's protocol, and traces its errors to the keys of the scenario.
 
 use crate::plan::Plan;
+use quorate_engine::fault::Behaviour;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::RunError;
@@ -111,7 +112,7 @@ const FALSIFYING_NOTE: &str = "\nbyzantine nodes of this scenario falsify their 
 fn has_falsifying_nodes(plan: &Plan) -> bool {
     let mut patterns = plan.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).map(|kind| &kind.pattern);
     plan.timeline.iter().any(|scheduled| scheduled.fault.is_falsifying())
-        || patterns.any(|pattern| matches!(pattern, Pattern::Byzantine(behaviour) if behaviour.as_falsifying().is_some()))
+        || patterns.any(|pattern| matches!(pattern, Pattern::Byzantine(Behaviour::Falsifying(_))))
 }
 
 /// Finds the scenario key that caused an error.
@@ -125,7 +126,7 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
         }
         JobError::Machine(message) => RunFailure { is_panic: true, ..RunFailure::new("", message) },
         JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
-            RunFailure::new(if plan.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
+            RunFailure::new(if plan.settings.roles.is_empty() { "nodes" } else { "roles" }, error.message)
         }
         JobError::Options(error) => RunFailure::new(format!("protocol.{}.{}", plan.protocol.name, error.field), error.message),
         JobError::Workload(index, message) => {

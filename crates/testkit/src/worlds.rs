@@ -2,7 +2,6 @@
 //! depend only on the seed, so a correct protocol and the deliberately broken variants of it face the same conditions.
 
 use crate::script::{Key, ToNode, crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
-use quorate_engine::actions::costs::set_expected_costs;
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -69,7 +68,7 @@ impl World {
     pub(crate) fn run_with_costs(self, protocol: &Protocol, seed: u64, values: &Values) -> Report {
         let mut setup = self.setup(seed);
         setup.clocks.iter_mut().for_each(|group| group.drift_ppb = Spread::ZERO);
-        set_expected_costs(setup.settings_mut(), protocol.cost_checks.iter().map(|check| check.name).collect());
+        setup.settings.expected_costs = protocol.cost_checks.iter().map(|check| check.name).collect();
         self.run_from(setup, protocol, values, "right")
     }
 

@@ -10,7 +10,6 @@ use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::state_log;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Nanos;
@@ -230,7 +229,7 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
 /// them worth seeing.
 fn start_of_idle_end(trace: &Trace, arrows: &[Arrow], milestones: &[Time]) -> Option<Time> {
     let log =
-        state_log(trace).filter(|log| log.stopped_at.is_none() && log.end.states.iter().all(|(_, state)| state.is_some()))?;
+        trace.state_log().filter(|log| log.stopped_at.is_none() && log.end.states.iter().all(|(_, state)| state.is_some()))?;
     let last_change = log.changes.iter().rfind(|change| change.event.is_some() && !change.state.is_empty())?.at;
     let is_routine =
         |arrow: &&Arrow| matches!(trace.kinds[arrow.kind].role, MessagePurpose::Heartbeat | MessagePurpose::Recovery);

@@ -6,13 +6,12 @@ use crate::program::{content, escape_hidden_in_json, logged_line, note, replica_
 use crate::words::named_parts;
 use crate::{RunInfo, node_name};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{message_value, state_log};
 use quorate_engine::state::log::{StateChange, StateLog};
 use quorate_engine::trace::{FAULTS_MAX, Trace, TraceEvent, TraceEventKind};
 use serde_json::{Map, Value, json};
 
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
-    if let Some(log) = state_log(trace) {
+    if let Some(log) = trace.state_log() {
         return export_with_values(trace, run_info, log);
     }
     let header = escape_hidden_in_json(trace, header(trace, run_info).to_string());
@@ -33,7 +32,7 @@ fn export_with_values(trace: &Trace, run_info: &RunInfo, log: &StateLog) -> Stri
     later.iter().for_each(|change| changes.entry(change.event).or_default().push(change));
     let lines = trace.events.iter().enumerate().map(|(id, event)| {
         let mut line = event_line(trace, id, event);
-        message_value(trace, event).iter().for_each(|value| line["value"] = value_json(value));
+        trace.message_value(event).iter().for_each(|value| line["value"] = value_json(value));
         changes.remove(&Some(id as u32)).into_iter().flatten().fold(line, with_change)
     });
     std::iter::once(header).chain(lines).map(|line| format!("{line}\n")).collect()

@@ -81,6 +81,6 @@ pub(crate) fn with_reported_violations<'a>(trace: &'a Trace, run_info: &RunInfo)
         }
     }
     let last_kept = |old: u32| new_indices[old as usize].checked_sub((!is_kept(&trace.events[old as usize])).into());
-    quorate_engine::internal::renumber_states(&mut kept, &last_kept);
+    kept.renumber_states(&last_kept);
     Cow::Owned(kept)
 }

@@ -3,7 +3,6 @@
 use crate::describe::{format_rounded_duration, shorten};
 use crate::words::named_parts;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::state_log;
 use quorate_engine::state::log::{PrivateState, StateChange};
 use quorate_engine::state::{Datum, State};
 use quorate_engine::trace::Trace;
@@ -13,12 +12,12 @@ use serde_json::{Value, json};
 const FIELD_LENGTH_MAX: usize = 300;
 
 pub(crate) fn changes(trace: &Trace) -> &[StateChange] {
-    state_log(trace).map_or(&[], |log| &log.changes)
+    trace.state_log().map_or(&[], |log| &log.changes)
 }
 
 /// From when the trace lacks changes of declared state.
 pub(crate) fn known_until(trace: &Trace) -> Option<Time> {
-    state_log(trace)?.stopped_at.or(trace.events.last().filter(|_| trace.omitted_events > 0).map(|last| last.at))
+    trace.state_log()?.stopped_at.or(trace.events.last().filter(|_| trace.omitted_events > 0).map(|last| last.at))
 }
 
 /// The declared states after the events up to `at`. A node that is down keeps its last one.
@@ -32,7 +31,7 @@ pub(crate) fn states_at(trace: &Trace, at: Time) -> ChunkMap<NodeId, State> {
 }
 
 pub(crate) fn role_name(trace: &Trace, node: NodeId) -> Option<&str> {
-    state_log(trace)?.roles.iter().find(|(_, nodes)| nodes.contains(node)).map(|(name, _)| name.as_str())
+    trace.state_log()?.roles.iter().find(|(_, nodes)| nodes.contains(node)).map(|(name, _)| name.as_str())
 }
 
 /// Unlike the text of a state, this includes the variables that have become empty.

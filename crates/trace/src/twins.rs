@@ -3,6 +3,7 @@
 
 use crate::arrows::Arrow;
 use crate::node_name;
+use quorate_engine::fault::Behaviour;
 use quorate_engine::fault::Fault;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, Time};
@@ -31,7 +32,7 @@ pub(crate) fn twin_periods(trace: &Trace, node: NodeId, from: Time, until: Time)
     let (mut periods, mut start) = (Vec::new(), None);
     for (at, fault) in &trace.faults {
         match fault {
-            Fault::Byzantine(nodes, behaviour) if nodes.contains(node) && behaviour.as_twins().is_some() => {
+            Fault::Byzantine(nodes, Behaviour::Twins(_)) if nodes.contains(node) => {
                 start.get_or_insert(*at);
             }
             Fault::Byzantine(nodes, _) | Fault::Honest(nodes) if nodes.contains(node) => {

@@ -5,7 +5,6 @@ use crate::actor::Actor;
 use crate::context::Context;
 use crate::finding::Finding;
 use crate::id::{NodeId, OpId};
-use crate::settings::Settings;
 use crate::time::Nanos;
 
 /// A check of cost. All protocols use these names, and each states its own limits.
@@ -172,16 +171,6 @@ impl<A: Actor> CostChecks<A> {
 /// Whether any protocol can have a check of cost with this name.
 pub fn is_cost_name(name: &str) -> bool {
     Cost::ALL.iter().any(|cost| cost.name() == name)
-}
-
-/// The names of the checks of cost that a run judges.
-pub fn expected_costs(settings: &Settings) -> &[&'static str] {
-    &settings.expected_costs
-}
-
-/// Makes a run judge these checks of cost. Only the [shared engine](crate::erased) does so.
-pub fn set_expected_costs(settings: &mut Settings, names: Vec<&'static str>) {
-    settings.expected_costs = names;
 }
 
 /// Whether the run judges [`Cost::Waits`]. A search does not.

@@ -2,8 +2,8 @@
 
 use super::Reply;
 use crate::actor::Actor;
-use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
+use crate::setup::Setup;
 use crate::signature::{Certificate, Signed};
 use crate::time::Time;
 
@@ -44,7 +44,7 @@ pub struct Step<'a, A: Actor> {
     /// The options of the run.
     pub options: &'a A::Options,
     /// The run, with its settings.
-    pub run: &'a RunDescription,
+    pub run: &'a Setup,
     /// The nodes that have been byzantine so far, in ascending order. Their steps are shown too, but violate nothing.
     pub byzantine: &'a [NodeId],
 }

@@ -21,8 +21,8 @@ mod leaders;
 mod promises;
 
 use crate::actor::{Actor, Leadership};
-use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
+use crate::setup::Setup;
 use crate::time::Time;
 pub use costs::{Audit, Cost, CostChecks, CostEvent, CostModel};
 pub use invariants::{Input, Invariant, Step};
@@ -100,7 +100,7 @@ pub struct Reply<'a, A: Actor> {
     /// The response.
     pub response: &'a A::Response,
     /// The run, with its settings.
-    pub run: &'a RunDescription,
+    pub run: &'a Setup,
     /// When the client began the operation.
     pub(crate) invoked_at: Time,
 }
@@ -132,7 +132,6 @@ pub(crate) trait Checker<A: Actor> {
 }
 
 /// The checks of one run, each with its name.
-#[doc(hidden)]
 pub struct Checkers<A: Actor> {
     pub(crate) shared: Vec<(&'static str, Box<dyn Checker<A>>)>,
     pub(crate) invariants: Vec<(&'static str, Box<dyn Invariant<A>>)>,

@@ -95,6 +95,10 @@ fn wrap_effect<A: Embeds<B>, B: Actor>(effect: Effect<B>) -> Option<Effect<A>> {
         Effect::AddCause(operation) => Effect::AddCause(operation),
         Effect::Redirect(operation, to) => Effect::Redirect(operation, to),
         Effect::Halt => Effect::Halt,
+        Effect::BeginRepeats => Effect::BeginRepeats,
+        Effect::EndRepeats => Effect::EndRepeats,
+        Effect::StandAside => Effect::StandAside,
+        Effect::HandOver(successor) => Effect::HandOver(successor),
     })
 }
 
@@ -107,6 +111,7 @@ impl<A: Actor> Effect<A> {
             Effect::Send(..) | Effect::Broadcast(_) | Effect::AddRecipient(_) | Effect::Multicast(_) => false,
             Effect::SetTimer(..) | Effect::CancelTimer(_) | Effect::Append(_) | Effect::Sync => false,
             Effect::Fact(_) | Effect::Halt => false,
+            Effect::BeginRepeats | Effect::EndRepeats | Effect::StandAside | Effect::HandOver(_) => false,
         }
     }
 }

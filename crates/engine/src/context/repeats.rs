@@ -1,8 +1,7 @@
 //! Tells the ledger which messages are repeats.
 
-use super::Context;
+use super::{Context, Effect};
 use crate::actor::Actor;
-use crate::compat::repeats;
 use crate::id::NodeId;
 
 impl<A: Actor> Context<'_, A> {
@@ -16,14 +15,14 @@ impl<A: Actor> Context<'_, A> {
     #[inline]
     pub fn repeating_if<R>(&mut self, is_repeat: bool, send: impl FnOnce(&mut Self) -> R) -> R {
         if is_repeat {
-            self.push(repeats::start());
+            self.push(Effect::BeginRepeats);
         }
         let was_repeating = self.is_repeating;
         self.is_repeating |= is_repeat;
         let result = send(self);
         self.is_repeating = was_repeating;
         if is_repeat {
-            self.push(repeats::end());
+            self.push(Effect::EndRepeats);
         }
         result
     }
@@ -32,17 +31,17 @@ impl<A: Actor> Context<'_, A> {
     pub fn resend(&mut self, to: NodeId, message: A::Message) {
         self.repeating(|ctx| ctx.send(to, message));
     }
-}
 
-/// Counts the messages of `send` as first transmissions, although their released kinds have the role `retry`.
-pub fn send_first<'a, A: Actor, R>(ctx: &mut Context<'a, A>, send: impl FnOnce(&mut Context<'a, A>) -> R) -> R {
-    ctx.push(repeats::end());
-    let result = send(ctx);
-    ctx.push(repeats::start());
-    result
-}
+    /// Counts the messages of `send` as first transmissions, although their kinds have the role `retry`.
+    pub fn sending_first<R>(&mut self, send: impl FnOnce(&mut Self) -> R) -> R {
+        self.push(Effect::EndRepeats);
+        let result = send(self);
+        self.push(Effect::BeginRepeats);
+        result
+    }
 
-/// Whether a message that is put aside now must leave as a repeat. Never during exploration, where that would only add states.
-pub fn is_repeating<A: Actor>(ctx: &Context<'_, A>) -> bool {
-    ctx.is_repeating && !ctx.choices.is_exploring()
+    /// Whether a message that is put aside now must leave as a repeat. Never during exploration, where that would only add states.
+    pub fn is_repeating(&self) -> bool {
+        self.is_repeating && !self.choices.is_exploring()
+    }
 }

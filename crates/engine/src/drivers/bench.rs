@@ -38,7 +38,7 @@ impl<A: Actor> Bench<A> {
     pub fn new(options: &A::Options, disks: Vec<Vec<A::Record>>) -> Bench<A> {
         let latency = Distribution::Constant { ns: 0 };
         let setup = Setup { clients: 1, ..Setup::plain(1, disks.len() as u32, SECOND, latency) };
-        let mut world = UntimedWorld::new((&setup).into(), options, Workload::from(Vec::new()));
+        let mut world = UntimedWorld::new(setup, options, Workload::from(Vec::new()));
         for (node, records) in (0..).map(NodeId).zip(disks) {
             world.set_initial_records(node, records);
         }

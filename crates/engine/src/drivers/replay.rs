@@ -4,7 +4,6 @@
 use super::UntimedWorld;
 use crate::actor::Actor;
 use crate::collections::HashMap;
-use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::ledger::Ledger;
 use crate::outcome::RunError;
@@ -39,11 +38,11 @@ pub fn replay<A: Actor>(
     options: &A::Options,
     workload: impl Into<Workload<A::Request>>,
 ) -> Result<(Recording, Option<String>), RunError> {
-    replay_run::<A>(setup.into(), options, workload.into())
+    replay_run::<A>(setup.clone(), options, workload.into())
 }
 
 pub(crate) fn replay_run<A: Actor>(
-    run: RunDescription,
+    run: Setup,
     options: &A::Options,
     workload: Workload<A::Request>,
 ) -> Result<(Recording, Option<String>), RunError> {
@@ -69,7 +68,7 @@ pub fn follow<A: Actor>(
     workload: impl Into<Workload<A::Request>>,
     recording: &Recording,
 ) -> Result<Vec<A>, String> {
-    follow_in(UntimedWorld::new(setup.into(), options, workload.into()), recording)
+    follow_in(UntimedWorld::new(setup.clone(), options, workload.into()), recording)
 }
 
 fn follow_in<A: Actor>(mut world: UntimedWorld<A>, recording: &Recording) -> Result<Vec<A>, String> {

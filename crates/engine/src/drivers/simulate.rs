@@ -5,15 +5,12 @@ pub use super::run::{HistoryEntry, Run, history};
 use super::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
 use super::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
 use crate::actor::{Actor, Message};
-use crate::additions::CutShort;
-use crate::additions::{HasAdditions, OutcomeAdditions};
 use crate::chain::Chain;
-use crate::description::RunDescription;
 use crate::event_log::EventLog;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
-use crate::outcome::{Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
+use crate::outcome::{CutShort, Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
 use crate::queue::{Entry, Key, Payload, Tag};
 use crate::random::{Purpose, RandomStreams, mix};
 use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
@@ -48,7 +45,7 @@ pub fn trace<A: Actor>(
     selection: TraceSelection,
     describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,
 ) -> Result<(Run<A>, Trace), RunError> {
-    Simulation::start(setup.into(), options, workload.into(), Some(selection)).complete_trace(describe_operations)
+    Simulation::start(setup.clone(), options, workload.into(), Some(selection)).complete_trace(describe_operations)
 }
 
 /// A run in progress.
@@ -82,17 +79,11 @@ const PREFETCH_BYTES_MIN: usize = 512 << 10;
 
 impl<A: Actor, O: Observer> Simulation<A, O> {
     pub fn new(setup: &Setup, options: &A::Options, workload: impl Into<Workload<A::Request>>) -> Simulation<A, O> {
-        Simulation::start(setup.into(), options, workload.into(), None)
+        Simulation::start(setup.clone(), options, workload.into(), None)
     }
 
     /// Starts a run. With a `selection`, it records those events for [`Simulation::complete_trace`].
-    #[doc(hidden)]
-    pub fn start(
-        run: RunDescription,
-        options: &A::Options,
-        workload: Workload<A::Request>,
-        selection: Option<TraceSelection>,
-    ) -> Self {
+    pub fn start(run: Setup, options: &A::Options, workload: Workload<A::Request>, selection: Option<TraceSelection>) -> Self {
         let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
         world.recorder.record(|trace| trace.log = EventLog::start::<A>(&world.run, options));
@@ -141,8 +132,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let mut popped_count = 0;
         let mut livelock_detector = LivelockDetector::default();
         let run = &self.world.run;
-        let mut storm_detector = StormDetector::new(run.nodes, run.duration, run.storm_queue_max);
-        let mut timer_detector = TimerStormDetector::new(run.nodes, run.duration, run.timer_storm_limits);
+        let mut storm_detector = StormDetector::new(run.nodes, run.duration, run.settings.storm_queue_max);
+        let mut timer_detector = TimerStormDetector::new(run.nodes, run.duration, run.settings.timer_storm_limits);
         while self.stop_reason.is_none() && self.world.events < limit {
             let until_check = ENTRIES_PER_STORM_CHECK - popped_count % ENTRIES_PER_STORM_CHECK;
             let count = until_check.min(limit - self.world.events);
@@ -186,7 +177,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
     fn stop_at_storm(&mut self, storm: CutShort) {
         self.storm = Some(storm);
-        // The released reasons have none that fits.
+        // Reports name the storm from `Outcome::cut_short`.
         self.stop_reason = Some(StopReason::Duration);
     }
 
@@ -399,14 +390,12 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
 impl<A: Actor> Simulation<A, Ledger> {
     /// Runs to the end, as [`simulate`] does.
-    #[doc(hidden)]
     pub fn complete(mut self) -> Result<Run<A>, RunError> {
         self.run()?;
         Ok(self.finish())
     }
 
     /// Runs to the end, as [`trace`] does.
-    #[doc(hidden)]
     pub fn complete_trace(
         mut self,
         describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,
@@ -429,58 +418,6 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
         // A quiet system stays as it is for the rest of the duration, during which an alert may still fire.
         let end = if self.stop_reason == Some(StopReason::Quiet) { Time::NEVER } else { self.world.now + 1 };
-        let additions = self.take_additions(end);
-        let digest = self.digest();
-        // The remaining events will not happen. Free their memory.
-        drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));
-        let convergence = self.world.convergence.finish();
-        let accesses = std::mem::take(&mut self.world.operations.accesses);
-        let (now, nodes) = (&self.world.now, &self.world.nodes);
-        let totals_of = |index: usize| {
-            let node = &nodes[index];
-            NodeTotals { sent: node.sent, received: node.received, bytes: Ledger::node_totals(&node.observer_state).bytes }
-        };
-        // Ties go to the node with the lowest id.
-        let busiest = (0..nodes.len())
-            .max_by_key(|&node| (u64::from(totals_of(node).sent) + u64::from(totals_of(node).received), usize::MAX - node))
-            .expect("a run has at least one node");
-        let mut outcome = Outcome {
-            digest,
-            ended: *now,
-            stopped: self.stop_reason.unwrap_or(StopReason::Duration),
-            events: self.world.events,
-            ledger: self.world.observer,
-            busiest: (NodeId(busiest as u32), totals_of(busiest)),
-            link_waits: self.world.links.queueing_times().clone(),
-            host_waits: self.world.hosts.waits.clone(),
-            busiest_host: self.world.hosts.busiest(*now),
-            overflows: self.world.overflows,
-            leaderless: self.world.leaders.finish(additions.end),
-            clock_bounds: self.world.clock_bounds.outcomes(),
-            faulty: self.world.byzantine.ever_byzantine().to_vec(),
-            signatures: self.world.signatures.totals,
-            disks: self.world.disks.totals,
-            disk_waits: self.world.disks.waits(self.world.now).unwrap_or_default(),
-            convergence,
-            messages_to_convergence: self.converged_at.map(|(_, sent)| sent),
-            operations: std::mem::take(&mut self.world.operations.outcomes),
-            accesses,
-            strikes: std::mem::take(&mut self.world.fault_records),
-            violations: std::mem::take(&mut self.world.violations),
-            verified: self.world.verified,
-            mismatches: std::mem::take(&mut self.world.mismatches),
-            record: self.world.active_script.take().and_then(|script| script.record).map(Box::new),
-        };
-        *outcome.additions_mut() = additions;
-        let exchanges = std::mem::take(&mut self.world.operations.exchanges);
-        let facts = std::mem::take(&mut self.world.facts);
-        let fact_depths = std::mem::take(&mut self.world.fact_depths);
-        let replicas = self.world.nodes.drain(..).map(|node| (node.status != NodeStatus::Down).then_some(node.actor)).collect();
-        let monitor = std::mem::take(&mut self.world.monitor);
-        Run { outcome, replicas, answers: exchanges, facts, depths: fact_depths, monitor }
-    }
-
-    fn take_additions(&mut self, end: Time) -> OutcomeAdditions {
         let world = &mut self.world;
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
@@ -490,12 +427,33 @@ impl<A: Actor> Simulation<A, Ledger> {
         let event_answers = world.finish_gathering();
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
-        OutcomeAdditions {
+        let cost_cases = world.finish_audit();
+        let host_load = world.hosts.finish_metering(world.now);
+        let lags = world.convergence.lags();
+        let samples = world.finish_sampling(end.min(Time(world.run.duration)));
+        let headlines = world.finish_headlines(end_of_run, end == Time::NEVER);
+        let digest = self.digest();
+        let mut world = self.world;
+        // The remaining events will not happen. Free their memory.
+        drop(std::mem::replace(&mut world.schedule, TimedSchedule::new()));
+        let convergence = world.convergence.finish();
+        let accesses = std::mem::take(&mut world.operations.accesses);
+        let (now, nodes) = (world.now, &world.nodes);
+        let totals_of = |index: usize| {
+            let node = &nodes[index];
+            NodeTotals { sent: node.sent, received: node.received, bytes: Ledger::node_totals(&node.observer_state).bytes }
+        };
+        // Ties go to the node with the lowest id.
+        let busiest = (0..nodes.len())
+            .max_by_key(|&node| (u64::from(totals_of(node).sent) + u64::from(totals_of(node).received), usize::MAX - node))
+            .expect("a run has at least one node");
+        let busiest = (NodeId(busiest as u32), totals_of(busiest));
+        let outcome = Outcome {
             is_script_too_long: world.active_script.as_ref().is_some_and(|script| script.is_too_long),
-            cost_cases: world.finish_audit(),
+            cost_cases,
             contested_answers: std::mem::take(&mut world.rivals.contested_answers),
             first_leader: world.leaders.first,
-            host_load: world.hosts.finish_metering(world.now),
+            host_load,
             signature_load: world.signatures.meter.finish(),
             link_load: world.links.meter().finish(),
             protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
@@ -507,15 +465,15 @@ impl<A: Actor> Simulation<A, Ledger> {
             closed_form: None,
             step_effects: std::mem::take(&mut world.named_steps.effects),
             state_difference: None,
-            lags: world.convergence.lags(),
+            lags,
             doubts: Vec::new(),
             ending: None,
             implied_roles: crate::roles::Roles::default(),
             late_responses: std::mem::take(&mut world.operations.late_responses),
             refused_while_down: std::mem::take(&mut world.operations.refused_while_down),
-            samples: world.finish_sampling(end.min(Time(world.run.duration))),
+            samples,
             event_answers,
-            headlines: world.finish_headlines(end_of_run, end == Time::NEVER),
+            headlines,
             end: end_of_run,
             retried_delays: std::mem::take(&mut world.operations.retried_delays),
             omissions: Vec::new(),
@@ -529,7 +487,38 @@ impl<A: Actor> Simulation<A, Ledger> {
             last_timer: world.nodes.iter().flat_map(|node| node.timers.slots()).filter_map(TimerSlot::due_at).max(),
             findings: Vec::new(),
             deliveries: world.deliveries.take(),
-        }
+            digest,
+            ended: now,
+            stopped: self.stop_reason.unwrap_or(StopReason::Duration),
+            events: world.events,
+            ledger: world.observer,
+            busiest,
+            link_waits: world.links.queueing_times().clone(),
+            host_waits: world.hosts.waits.clone(),
+            busiest_host: world.hosts.busiest(now),
+            overflows: world.overflows,
+            leaderless: world.leaders.finish(end_of_run),
+            clock_bounds: world.clock_bounds.outcomes(),
+            faulty: world.byzantine.ever_byzantine().to_vec(),
+            signatures: world.signatures.totals,
+            disks: world.disks.totals,
+            disk_waits: world.disks.waits(world.now).unwrap_or_default(),
+            convergence,
+            messages_to_convergence: self.converged_at.map(|(_, sent)| sent),
+            operations: std::mem::take(&mut world.operations.outcomes),
+            accesses,
+            strikes: std::mem::take(&mut world.fault_records),
+            violations: std::mem::take(&mut world.violations),
+            verified: world.verified,
+            mismatches: std::mem::take(&mut world.mismatches),
+            record: world.active_script.take().and_then(|script| script.record).map(Box::new),
+        };
+        let exchanges = std::mem::take(&mut world.operations.exchanges);
+        let facts = std::mem::take(&mut world.facts);
+        let fact_depths = std::mem::take(&mut world.fact_depths);
+        let replicas = world.nodes.drain(..).map(|node| (node.status != NodeStatus::Down).then_some(node.actor)).collect();
+        let monitor = std::mem::take(&mut world.monitor);
+        Run { outcome, replicas, answers: exchanges, facts, depths: fact_depths, monitor }
     }
 
     /// The counts of messages, bytes and forced writes so far.

@@ -37,7 +37,7 @@ forward! {
 /// Starts a run without clients. An unoptimised build, whose times mean nothing, takes the shared engine and its ledger.
 pub fn start_stepper<A: Actor, O: Observer + 'static>(setup: &Setup, options: &A::Options) -> Box<dyn Stepper> {
     if cfg!(unoptimised) {
-        ErasedJob::new::<A>(setup.into(), options, Vec::new().into()).start_stepper()
+        ErasedJob::new::<A>(setup.clone(), options, Vec::new().into()).start_stepper()
     } else {
         Box::new(Simulation::<A, O>::new(setup, options, Vec::new()))
     }

@@ -13,7 +13,6 @@ mod stored;
 mod values;
 
 use crate::actor::Actor;
-use crate::description::RunDescription;
 use crate::drivers::stepper::Stepper;
 use crate::explore::{SearchBounds, SearchResult};
 use crate::ledger::Ledger;
@@ -38,7 +37,7 @@ type Describe<'a, A> = &'a dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>;
 /// # Errors
 /// Returns a [`RunError`] if the run is aborted, for example by a livelock.
 pub fn simulate<A: Actor>(setup: &Setup, options: &A::Options, workload: Workload<A::Request>) -> Result<Run<A>, RunError> {
-    ErasedJob::new::<A>(setup.into(), options, workload).simulate()
+    ErasedJob::new::<A>(setup.clone(), options, workload).simulate()
 }
 
 /// Like [`crate::simulate::trace`].
@@ -52,7 +51,7 @@ pub fn trace<A: Actor>(
     selection: TraceSelection,
     describe_operations: &dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>,
 ) -> Result<(Run<A>, Trace), RunError> {
-    ErasedJob::new::<A>(setup.into(), options, workload).trace(selection, describe_operations)
+    ErasedJob::new::<A>(setup.clone(), options, workload).trace(selection, describe_operations)
 }
 
 /// The same as [`crate::explore::explore`].
@@ -62,7 +61,7 @@ pub fn explore<A: Actor>(
     workload: Workload<A::Request>,
     bounds: &SearchBounds,
 ) -> SearchResult {
-    ErasedJob::new::<A>(setup.into(), options, workload).explore(bounds)
+    ErasedJob::new::<A>(setup.clone(), options, workload).explore(bounds)
 }
 
 /// Like [`replay::replay`].
@@ -74,20 +73,19 @@ pub fn replay<A: Actor>(
     options: &A::Options,
     workload: Workload<A::Request>,
 ) -> Result<(Recording, Option<String>), RunError> {
-    ErasedJob::new::<A>(setup.into(), options, workload).replay()
+    ErasedJob::new::<A>(setup.clone(), options, workload).replay()
 }
 
 /// A driver's type-erased arguments. The methods that call drivers are neither generic nor inlined, so they compile only once.
-#[doc(hidden)]
 pub struct ErasedJob {
-    pub(crate) run: RunDescription,
+    pub(crate) run: Setup,
     pub(crate) protocol: ErasedProtocol,
     pub(crate) workload: Workload<ErasedValue>,
 }
 
 /// `A` must be the same in all calls for one job.
 impl ErasedJob {
-    pub fn new<A: Actor>(run: RunDescription, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob {
+    pub fn new<A: Actor>(run: Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob {
         ErasedJob { run, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
     }
 

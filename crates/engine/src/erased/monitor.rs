@@ -4,9 +4,9 @@ use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
 use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedValue, compare_by_value, downcast};
 use crate::actor::Actor;
-use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::monitor::{Monitor, PropertyViolation};
+use crate::setup::Setup;
 use crate::time::Time;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
@@ -57,7 +57,7 @@ impl Monitor<ErasedActor> for ErasedMonitor {
     /// Unused: reports read the properties from the protocol's own monitor, which is unwrapped after the run.
     const PROPERTIES: &'static [&'static str] = &[];
 
-    fn start(&mut self, run: &RunDescription) {
+    fn start(&mut self, run: &Setup) {
         self.make_mut().on_start(run);
     }
 
@@ -98,7 +98,7 @@ trait MonitorObject: Comparable {
         ErasedMonitor::default()
     }
 
-    fn on_start(&mut self, _run: &RunDescription) {}
+    fn on_start(&mut self, _run: &Setup) {}
 
     fn on_fact(
         &mut self,
@@ -139,7 +139,7 @@ impl<A: Actor> MonitorObject for TypedMonitor<A> {
         ErasedMonitor::wrap::<A>(self.0.clone())
     }
 
-    fn on_start(&mut self, run: &RunDescription) {
+    fn on_start(&mut self, run: &Setup) {
         self.0.start(run);
     }
 

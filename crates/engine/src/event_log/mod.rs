@@ -8,22 +8,16 @@ use crate::actor::{Actor, Fact, FactKind, Leadership, Message};
 use crate::chain::Chain;
 use crate::collections::HashMap;
 use crate::convergence::UpdateGuarantee;
-use crate::description::RunDescription;
 use crate::fault::{Fault, absent_at_start};
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::ledger::DropCause;
 use crate::retries::RetryCause;
-use crate::setup::Settings;
+use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey, TraceEventKind};
 pub use datum::{Datum, LazyDatum};
 pub use fact_fields::{FactField, ReadFactField};
 use std::collections::VecDeque;
-
-/// Makes a traced run keep an [`EventLog`], whatever its trace selects.
-pub fn request_event_log(settings: &mut Settings) {
-    settings.logs_events = true;
-}
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct EventLog {
@@ -141,7 +135,7 @@ pub struct StatedFact {
 
 impl EventLog {
     /// `None` unless the run asks for a log.
-    pub(crate) fn start<A: Actor>(run: &RunDescription, options: &A::Options) -> Option<EventLog> {
+    pub(crate) fn start<A: Actor>(run: &Setup, options: &A::Options) -> Option<EventLog> {
         run.settings.logs_events.then(|| EventLog {
             entries: Vec::new(),
             fact_kinds: A::fact_kinds(options),

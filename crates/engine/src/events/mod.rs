@@ -8,14 +8,3 @@ mod values;
 pub(crate) use gatherer::{Gatherer, Occurrence};
 pub use query::{EventQueries, EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection};
 pub use values::{EventValues, MeasuredWait, WaitEnd};
-
-use crate::setup::Settings;
-use std::sync::Arc;
-
-pub fn set_event_queries(settings: &mut Settings, queries: EventQueries) {
-    settings.event_queries = Some(Arc::new(queries));
-}
-
-pub fn event_queries(settings: &Settings) -> &[Query] {
-    settings.event_queries.as_ref().map_or(&[], |asked| &asked.queries)
-}

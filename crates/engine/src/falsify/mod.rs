@@ -1,4 +1,4 @@
-//! Lies about single fields, for [`crate::fault::Behaviour::falsifying`]. Each part of a message hands its fields to a
+//! Lies about single fields, for [`crate::fault::Behaviour::Falsifying`]. Each part of a message hands its fields to a
 //! [`FieldVisitor`]. [`liar`] follows one random path to a field and changes it, and [`search`] finds values to swap in.
 //!
 //! The code that is compiled for each type only lists fields and applies edits. All decisions are in code that is not generic.
@@ -23,35 +23,29 @@ pub trait FieldVisitor {
     fn name(&mut self, _name: &'static str) {}
 
     /// Like [`FieldVisitor::name`], if the type is an enum.
-    #[doc(hidden)]
     fn variant_name(&mut self, name: &'static str) {
         self.name(name);
     }
 
     /// Gives the whole value to the tables of events. It replaces what earlier calls have told them.
-    #[doc(hidden)]
     fn datum(&mut self, _read: &dyn Fn() -> Datum) {}
 
     /// Gives the ids of the operations in a shared value that lists no fields.
-    #[doc(hidden)]
     fn operation_ids(&mut self, _read: &dyn Fn() -> Vec<crate::id::OpId>) {}
 
     /// Visits the fields of a struct or of a variant. `names` has one name for each; that of a wrapper's only field is empty.
     fn fields(&mut self, names: &[&'static str], fields: &mut [&mut dyn WireField]);
 
     /// May choose another of an enum's `count` variants without data. `current` is `count` for a variant with data.
-    #[doc(hidden)]
     fn unit_variant(&mut self, _current: usize, _count: usize) -> Option<usize> {
         None
     }
 
     /// Returns the value that a number must take.
-    #[doc(hidden)]
     fn number(&mut self, value: i128, _min: i128, _max: i128) -> i128 {
         value
     }
 
-    #[doc(hidden)]
     fn node(&mut self, node: NodeId) -> NodeId {
         self.name("NodeId");
         NodeId(self.number(node.0.into(), 0, u32::MAX.into()) as u32)
@@ -61,22 +55,17 @@ pub trait FieldVisitor {
     fn word(&mut self, _value: &dyn Debug) {}
 
     /// Chooses what happens to a collection, whose text begins with `open`. The collection ignores an edit that it cannot make.
-    #[doc(hidden)]
     fn list(&mut self, length: usize, open: char) -> ListEdit;
 
     /// Visits the item that [`ListEdit::Visit`] names, or the copy that [`ListEdit::Repeat`] has added.
-    #[doc(hidden)]
     fn item(&mut self, _index: usize, _item: &mut dyn WireField) {}
 
     /// Visits each item after [`ListEdit::Read`]. Keys, and the items of a set, are copies.
-    #[doc(hidden)]
     fn entry(&mut self, _key: Option<&mut dyn WireField>, _item: &mut dyn WireField) {}
 
     /// Visits a copy of a signed part. Returns the keys with which to sign the copy, if it may have changed.
-    #[doc(hidden)]
     fn signed(&mut self, signers: Signers<'_>, content: &mut dyn SignedField) -> Option<&Forger<'_>>;
 
-    #[doc(hidden)]
     fn has_changed(&self) -> bool {
         false
     }
@@ -84,11 +73,9 @@ pub trait FieldVisitor {
 
 /// A field of any type that has a wire encoding.
 pub trait WireField: Any {
-    #[doc(hidden)]
     fn accept(&mut self, visitor: &mut dyn FieldVisitor);
 
     /// Exchanges the two values, if they have the same type.
-    #[doc(hidden)]
     fn exchange(&mut self, other: &mut dyn Any);
 }
 

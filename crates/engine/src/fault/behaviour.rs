@@ -10,8 +10,7 @@ use std::fmt;
 pub enum Behaviour {
     /// Sends nothing and answers no client.
     Silent,
-    /// Delays each message by a random duration. This variant also carries [`Behaviour::twins`] and
-    /// [`Behaviour::falsifying`], so ask [`Behaviour::as_twins`] and [`Behaviour::as_falsifying`] first.
+    /// Delays each message by a random duration.
     Delaying(RandomDuration),
     /// Sends forged messages ([`crate::Message::forge`]) to half of the nodes and the real messages to the other half. A random
     /// draw at the start of the fault decides whether the even or the odd nodes get the forgeries.
@@ -20,17 +19,11 @@ pub enum Behaviour {
     Replaying(Probability),
     /// With this probability, sends a forged message instead of the real one.
     Forging(Probability),
-}
-
-/// All behaviours, including those for which [`Behaviour`] has no variant.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum BehaviourKind {
-    Silent,
-    Delaying,
-    Equivocating,
-    Replaying(Probability),
-    Forging(Probability),
+    /// Runs as two copies of its actor, with one identity (Twins, Bano et al.). Each other node and each client talks to one copy
+    /// or to both. These sides are drawn again at each multiple of this period, which must not be 0.
     Twins(Nanos),
+    /// With this probability, changes one field of a message, or swaps it with a field of a message that byzantine nodes have
+    /// seen. [`crate::Wire::wire_fields`] lists the fields. Responses to clients are forged as by [`Behaviour::Forging`].
     Falsifying(Probability),
 }
 
@@ -40,14 +33,14 @@ impl Behaviour {
 
     /// The name in scenario files and reports.
     pub fn name(&self) -> &'static str {
-        match self.kind() {
-            BehaviourKind::Silent => "silent",
-            BehaviourKind::Twins(_) => "twins",
-            BehaviourKind::Falsifying(_) => "falsifying",
-            BehaviourKind::Delaying => "delaying",
-            BehaviourKind::Equivocating => "equivocating",
-            BehaviourKind::Replaying(_) => "replaying",
-            BehaviourKind::Forging(_) => "forging",
+        match self {
+            Behaviour::Silent => "silent",
+            Behaviour::Twins(_) => "twins",
+            Behaviour::Falsifying(_) => "falsifying",
+            Behaviour::Delaying(_) => "delaying",
+            Behaviour::Equivocating => "equivocating",
+            Behaviour::Replaying(_) => "replaying",
+            Behaviour::Forging(_) => "forging",
         }
     }
 }

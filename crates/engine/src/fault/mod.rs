@@ -10,7 +10,6 @@ mod trigger;
 use crate::id::{NodeId, NodeSet};
 use crate::time::{Time, format_duration};
 pub use behaviour::Behaviour;
-pub(crate) use behaviour::BehaviourKind;
 pub use degradation::{BurstLoss, Corruption, Degradation};
 pub use partition::Partition;
 use std::fmt;
@@ -138,10 +137,9 @@ macro_rules! affected_nodes {
 }
 
 impl Fault {
-    /// Whether the fault makes nodes [falsify](Behaviour::falsifying) their messages.
-    #[doc(hidden)]
+    /// Whether the fault makes nodes [falsify](Behaviour::Falsifying) their messages.
     pub fn is_falsifying(&self) -> bool {
-        matches!(self, Fault::Byzantine(_, behaviour) if behaviour.as_falsifying().is_some())
+        matches!(self, Fault::Byzantine(_, Behaviour::Falsifying(_)))
     }
 
     /// The factor of [`Fault::Slow`] and [`Fault::SlowDisk`] at which a node runs at its usual speed.

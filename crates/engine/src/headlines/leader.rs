@@ -20,7 +20,7 @@ struct Claim {
     term: u128,
     /// The nodes that it reached when it said so. A protocol that elects it without a majority evidently needs none.
     supporter_count: u32,
-    /// See [`crate::compat::stand_aside::hand_over`].
+    /// See [`crate::Context::hand_over`].
     successor: Option<NodeId>,
 }
 

@@ -19,11 +19,11 @@ use crate::chain::Work;
 use crate::collections::ChunkMap;
 use crate::convergence::{Convergence, HeadlineWaits};
 use crate::cuts::{as_cut, dead_links, reverse_cut};
-use crate::description::RunDescription;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::leaders::Voters;
 use crate::outcome::{OperationOutcome, OperationStatus};
+use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use connectivity::Connectivity;
 use debts::{Debt, Debts};
@@ -131,14 +131,14 @@ pub(crate) struct HeadlineMeter {
 
 impl HeadlineMeter {
     pub(crate) fn start(
-        run: &RunDescription,
+        run: &Setup,
         kinds: &[MessageKind],
         absent: &NodeSet,
         convergence: &mut Convergence,
     ) -> Box<HeadlineMeter> {
         let nodes = run.nodes;
         let mut meter = Box::new(HeadlineMeter {
-            traffic: TrafficMeter::new(nodes, kinds, run.is_quiescent, run.duration),
+            traffic: TrafficMeter::new(nodes, kinds, run.settings.is_quiescent, run.duration),
             connectivity: Connectivity::new(nodes, absent.len() as u32),
             is_connected: vec![true; nodes as usize],
             running_count: nodes,

@@ -1,7 +1,6 @@
 //! A random duration in the configuration of a run: a distribution together with its sampler.
 
 use super::{Distribution, Sampler};
-use crate::fault::BehaviourKind;
 use std::sync::{Arc, OnceLock};
 
 /// A distribution of durations with a lazily built sampler. Clones share the sampler, because building its table costs as much as
@@ -10,14 +9,12 @@ use std::sync::{Arc, OnceLock};
 pub struct RandomDuration {
     distribution: Distribution,
     sampler: Arc<OnceLock<Sampler>>,
-    /// Only for `compat::behaviour`.
-    pub(crate) stands_for: Option<BehaviourKind>,
 }
 
 impl RandomDuration {
     /// The distribution must be valid.
     pub fn new(distribution: Distribution) -> RandomDuration {
-        RandomDuration { distribution, sampler: Arc::default(), stands_for: None }
+        RandomDuration { distribution, sampler: Arc::default() }
     }
 
     pub fn constant(ns: u64) -> RandomDuration {
@@ -52,6 +49,6 @@ impl From<Distribution> for RandomDuration {
 
 impl PartialEq for RandomDuration {
     fn eq(&self, other: &RandomDuration) -> bool {
-        self.distribution == other.distribution && self.stands_for == other.stands_for
+        self.distribution == other.distribution
     }
 }

@@ -41,7 +41,7 @@ pub use model::{FaultClass, FaultModel};
 pub use partitions::{PartitionShape, RING_MAX};
 pub use pattern::{Absence, PATTERNS, Pattern, TargetNodes};
 use planned_fault::{FaultEffect, PlannedFault};
-pub use preset::{Preset, ProtocolProfile, all_disks_have_latency, expand_preset, expand_preset_of};
+pub use preset::{Preset, ProtocolProfile, all_disks_have_latency, expand_preset};
 pub use reaction::Reaction;
 use scenario_faults::ScenarioFaults;
 pub(crate) use triggered::Reactor;

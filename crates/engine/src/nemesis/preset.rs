@@ -11,7 +11,6 @@ use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
 use crate::actor::{FactKind, MessageKind};
 use crate::clock::Spread;
 use crate::collections::{ChunkMap, CompactSort};
-use crate::description::RunDescription;
 use crate::fault::{Behaviour, Degradation, Fault, ScheduledFault, TriggerEvent, UnsyncedTail};
 use crate::id::NodeSet;
 use crate::latency::{Distribution, RandomDuration};
@@ -58,17 +57,10 @@ pub fn all_disks_have_latency(disks: &[DiskGroup], node_count: u32) -> bool {
 const PATTERNS_MAX: u32 = 3;
 
 /// Replaces the setup's preset with the faults that it draws for the setup's seed. The timed faults follow the setup's own in
-/// [`Setup::faults`]. `None` if the setup has no preset.
-pub fn expand_preset(setup: &Setup, protocol: ProtocolProfile<'_>) -> Option<Setup> {
-    let mut run = setup.into();
-    expand_preset_of(&mut run, protocol).map(|()| run.into())
-}
-
-/// Like [`expand_preset`], but in place.
-#[doc(hidden)]
-pub fn expand_preset_of(run: &mut RunDescription, protocol: ProtocolProfile<'_>) -> Option<()> {
-    let nemesis = run.settings.nemesis.as_ref()?;
-    let preset = nemesis.preset.as_ref()?;
+/// [`Setup::faults`]. Does nothing if the setup has no preset.
+pub fn expand_preset(run: &mut Setup, protocol: ProtocolProfile<'_>) {
+    let Some(nemesis) = &run.settings.nemesis else { return };
+    let Some(preset) = &nemesis.preset else { return };
     let key = RandomStreams::from_seed(run.seed).stream(Purpose::Nemesis);
     let draws = EpisodeDraws::once_per_run(key, draws::PRESET_KIND);
     let period = nemesis.until.since(nemesis.from);
@@ -117,9 +109,8 @@ pub fn expand_preset_of(run: &mut RunDescription, protocol: ProtocolProfile<'_>)
         (faults_with_branches(branches.len()), (0..branches.len()).map(faults_with_branches).collect());
     let nemesis = ReactiveNemesis { kinds: [&nemesis.kinds[..], &triggered].concat(), preset: None, ..*nemesis };
     run.faults = faults;
-    run.settings_mut().faults_before_branches = earlier_faults;
-    run.settings_mut().nemesis = Some(nemesis);
-    Some(())
+    run.settings.faults_before_branches = earlier_faults;
+    run.settings.nemesis = Some(nemesis);
 }
 
 /// The numbers of a scenario's own kinds are at most 20 modulo 32.
@@ -129,7 +120,7 @@ fn kind_number(slot: u32) -> u32 {
 
 /// Draws the patterns of one seed.
 pub(super) struct Drawer<'a> {
-    pub(super) run: &'a RunDescription,
+    pub(super) run: &'a Setup,
     pub(super) nemesis: &'a ReactiveNemesis,
     protocol: ProtocolProfile<'a>,
     pub(super) key: StreamKey,
@@ -302,7 +293,7 @@ impl Drawer<'_> {
             Behaviour::Forging(percent(80)),
             Behaviour::Replaying(percent(50)),
             Behaviour::Delaying(self.between(0, 128)),
-            Behaviour::twins(self.timescale),
+            Behaviour::Twins(self.timescale),
             Behaviour::Silent,
         ];
         Some(FaultKind {

@@ -3,9 +3,9 @@
 use super::admission::count_isolated;
 use super::planned_fault::Aspect;
 use crate::collections::{ChunkMap, CompactSort};
-use crate::description::RunDescription;
 use crate::fault::{Fault, Partition, ScheduledFault};
 use crate::id::{NodeId, NodeSet};
+use crate::setup::Setup;
 use crate::time::Time;
 
 /// The scenario's faults whose times and nodes are known in advance. Each tuple begins with the start and end time.
@@ -33,7 +33,7 @@ impl ScenarioFaults {
     }
 
     /// The faults of a run with only its first `branch_count` branches, including those with a dynamic target.
-    pub(super) fn of_run(run: &RunDescription, branch_count: usize) -> ScenarioFaults {
+    pub(super) fn of_run(run: &Setup, branch_count: usize) -> ScenarioFaults {
         let faults = run.faults_with_branches(branch_count);
         ScenarioFaults::new(faults).with_targeted(faults, run.nodes)
     }

@@ -12,11 +12,11 @@ use super::reaction::{Occasion, Step};
 use super::scenario_faults::{ScenarioFaults, first_free_number};
 use super::{IntervalFactor, Preset, Reaction, add_duration, swarm_factor};
 use crate::actor::{FactKind, MessageKind};
-use crate::description::RunDescription;
 use crate::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector, Trigger, TriggerEvent};
 use crate::id::NodeId;
 use crate::latency::RandomDuration;
 use crate::random::{Purpose, RandomStreams, StreamKey};
+use crate::setup::Setup;
 use crate::time::Time;
 
 /// The part of a nemesis that depends on the protocol. The other part is a [`super::Nemesis`].
@@ -145,7 +145,7 @@ struct Wait {
 
 impl Reactor {
     /// `None` if the setup has no triggered kinds.
-    pub(crate) fn new(run: &RunDescription) -> Option<Box<Reactor>> {
+    pub(crate) fn new(run: &Setup) -> Option<Box<Reactor>> {
         let nemesis = run.settings.nemesis.as_ref().filter(|nemesis| !nemesis.kinds.is_empty())?;
         let key = RandomStreams::from_seed(run.seed).stream(Purpose::Nemesis);
         let first_wait = |kind: &TriggeredKind| {
@@ -173,7 +173,7 @@ impl Reactor {
 
     /// Takes all further draws from the setup's branch with this index. Returns the indices of the strikes' faults that conflict
     /// with the timed faults of the branch, and must therefore end now.
-    pub(crate) fn start_branch(&mut self, run: &RunDescription, index: usize) -> Vec<usize> {
+    pub(crate) fn start_branch(&mut self, run: &Setup, index: usize) -> Vec<usize> {
         let branch = BranchKey::new(&run.settings.branches[index], run.seed);
         self.key = branch.key;
         self.waits.iter_mut().zip(&self.nemesis.kinds).for_each(|(wait, kind)| wait.redraw_episode(kind, branch));

@@ -4,15 +4,14 @@
 
 use super::queues::Queue;
 use super::{Endpoints, Links};
-use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::meter::QueueId;
-use crate::setup::Bandwidth;
+use crate::setup::{Bandwidth, Setup};
 use crate::time::{Nanos, Time};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum InboundQueue {
-    /// An index into [`Bottlenecks::shared_links`](crate::bottlenecks::Bottlenecks::shared_links).
+    /// An index into [`crate::setup::Network::shared_links`].
     SharedLink(u32),
     Ingress,
 }
@@ -30,17 +29,16 @@ pub(super) struct InboundQueues {
 }
 
 impl InboundQueues {
-    pub(super) fn new(run: &RunDescription) -> Option<Box<InboundQueues>> {
-        let bottlenecks = &run.settings.bottlenecks;
-        bottlenecks.bandwidths().next()?;
+    pub(super) fn new(run: &Setup) -> Option<Box<InboundQueues>> {
+        run.inbound_bandwidths().next()?;
         let mut interfaces = Vec::new();
-        for hosts in &bottlenecks.hosts {
+        for hosts in &run.hosts {
             let Some(ingress) = hosts.ingress else { continue };
             interfaces.resize(run.nodes as usize, None);
             hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((ingress, None)));
         }
-        let shared_links = bottlenecks.shared_links.iter().map(|link| (link.bandwidth, None)).collect();
-        Some(Box::new(InboundQueues { shared_links, shared_between: bottlenecks.shared_between.clone(), interfaces }))
+        let shared_links = run.network.shared_links.iter().map(|link| (link.bandwidth, None)).collect();
+        Some(Box::new(InboundQueues { shared_links, shared_between: run.network.shared_between.clone(), interfaces }))
     }
 }
 

@@ -16,7 +16,6 @@ mod sites;
 
 use crate::activations::EndedActivations;
 use crate::actor::MessageKind;
-use crate::description::RunDescription;
 use crate::fault::Degradation;
 use crate::fault::timeline::LinkHistory;
 use crate::histogram::WaitTimes;
@@ -25,7 +24,7 @@ use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::{DropCause, LinkClass};
 use crate::meter::Meter;
 use crate::random::lane;
-use crate::setup::{self, NetworkChange, Packets, Routing};
+use crate::setup::{self, NetworkChange, Packets, Routing, Setup};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
 use crate::wire::{ValueSize, Wire};
@@ -68,7 +67,7 @@ pub(crate) struct Links {
     queues: Queues,
     inbound: Option<Box<InboundQueues>>,
     loses_packets: bool,
-    /// See [`crate::internal::lift_link_losses`].
+    /// See [`setup::Settings::lossless_links_from`].
     lossless_from: Time,
     burst_states: BurstStates,
     degradations: Degradations,
@@ -83,7 +82,7 @@ pub(crate) struct Links {
 /// Caches the links' sampling tables across runs. A cloud latency matrix has many links, and building one table costs as much as
 /// simulating thousands of events.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct LinkTables(Arc<OnceLock<CachedTables>>);
+pub struct LinkTables(Arc<OnceLock<CachedTables>>);
 
 /// The links for which the tables were built, and the tables.
 type CachedTables = (Vec<setup::Link>, Arc<[LinkKind]>);
@@ -173,7 +172,7 @@ impl Links {
     ///
     /// # Errors
     /// Fails if the topology does not fit the number of nodes, or if no connected graph was found.
-    pub(crate) fn new(run: &RunDescription, message_kinds: &[MessageKind]) -> Result<Links, InvalidTopology> {
+    pub(crate) fn new(run: &Setup, message_kinds: &[MessageKind]) -> Result<Links, InvalidTopology> {
         let network = &run.network;
         let mut graph = network.topology.graph(run.nodes, run.seed)?;
         // A full mesh needs no graph, unless its links change.
@@ -182,7 +181,7 @@ impl Links {
             graph = Some(Graph::new(run.nodes, &all_pairs));
         }
         let queues = Queues::new(run);
-        let kinds = network.prepared.link_tables.get_or_build(&network.links);
+        let kinds = network.link_tables.get_or_build(&network.links);
         let order = LinkOrder::new(run);
         let value_size = run.settings.usual_value_size();
         let has_recorded_sizes = run.settings.request_traces.values().any(|trace| !trace.sizes.is_empty());
@@ -194,7 +193,7 @@ impl Links {
         }
         let fast_path = match &kinds[..] {
             _ if !value_size.is_default() || has_recorded_sizes || !kind_delays.is_empty() => None,
-            _ if run.settings.bottlenecks.may_delay_messages() => None,
+            _ if !network.shared_links.is_empty() || run.hosts.iter().any(setup::HostGroup::limits_transfers) => None,
             [only] if graph.is_none() && !queues.has_interfaces() && !order.covers(LinkClass::FIRST) => only.fast_path(),
             _ => None,
         };
@@ -212,7 +211,7 @@ impl Links {
             graph,
             queues,
             inbound: InboundQueues::new(run),
-            loses_packets: run.settings.bottlenecks.loses_packets,
+            loses_packets: network.loses_packets,
             lossless_from: run.settings.lossless_links_from.unwrap_or(Time::NEVER),
             burst_states: BurstStates::default(),
             degradations: Degradations::default(),
@@ -233,10 +232,9 @@ impl Links {
     }
 
     /// A full mesh that replaces an invalid topology, so that the world can be built and then report the error.
-    pub(crate) fn placeholder(run: &RunDescription, message_kinds: &[MessageKind]) -> Links {
+    pub(crate) fn placeholder(run: &Setup, message_kinds: &[MessageKind]) -> Links {
         let network = setup::Network { topology: Topology::Mesh, changes: Vec::new(), ..run.network.clone() };
-        Links::new(&RunDescription { network, ..run.clone() }, message_kinds)
-            .expect("a full mesh is valid for any number of nodes")
+        Links::new(&Setup { network, ..run.clone() }, message_kinds).expect("a full mesh is valid for any number of nodes")
     }
 
     #[inline]

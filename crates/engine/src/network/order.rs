@@ -3,8 +3,8 @@
 
 use super::{Endpoints, Transit};
 use crate::collections::HashMap;
-use crate::description::RunDescription;
 use crate::ledger::LinkClass;
+use crate::setup::Setup;
 use crate::time::Time;
 
 #[derive(Clone, Debug)]
@@ -15,7 +15,7 @@ pub(crate) struct LinkOrder {
 }
 
 impl LinkOrder {
-    pub(super) fn new(run: &RunDescription) -> LinkOrder {
+    pub(super) fn new(run: &Setup) -> LinkOrder {
         let ordered = (0..).zip(&run.network.classes).filter(|(_, name)| run.settings.is_ordered(name));
         LinkOrder { ordered_classes: ordered.map(|(index, _)| LinkClass::of(index)).collect(), last_arrivals: HashMap::default() }
     }

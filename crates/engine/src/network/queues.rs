@@ -1,11 +1,10 @@
 //! FIFO queues of bandwidth-limited links and network interfaces. A queue stores only the time at which it will be empty.
 
 use crate::collections::HashMap;
-use crate::description::RunDescription;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::meter::{Meter, QueueId};
-use crate::setup::Bandwidth;
+use crate::setup::{Bandwidth, Setup};
 use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
@@ -81,7 +80,7 @@ impl Queue {
 }
 
 impl Queues {
-    pub(super) fn new(run: &RunDescription) -> Queues {
+    pub(super) fn new(run: &Setup) -> Queues {
         let mut interfaces = Vec::new();
         for hosts in &run.hosts {
             let Some(egress) = hosts.egress else { continue };
@@ -173,7 +172,7 @@ mod tests {
 
     #[test]
     fn only_busy_links_keep_a_queue() {
-        let mut queues = Queues::new(&(&crate::setup::Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 })).into());
+        let mut queues = Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }));
         let rate = Bandwidth { bytes_per_second: 1_000_000, queue_bytes: None };
         let mut send = |at, to, bytes| queues.enqueue(Time(at), (NodeId(0), NodeId(to)), (0, Some(&rate)), bytes);
         send(0, 1, 1_000_000);
@@ -184,7 +183,7 @@ mod tests {
 
     #[test]
     fn a_replica_that_moves_to_a_faster_link_does_not_wait_for_the_slow_one() {
-        let mut queues = Queues::new(&(&crate::setup::Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 })).into());
+        let mut queues = Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }));
         let [slow, fast] = [1_000, 1_000_000].map(|bytes_per_second| Bandwidth { bytes_per_second, queue_bytes: None });
         let mut send = |link| queues.enqueue(Time::ZERO, (NodeId(0), NodeId(1)), link, 100);
         assert_eq!(send((0, Some(&slow))), Some(SECOND / 10));

@@ -13,7 +13,6 @@ mod tracker;
 pub(crate) use tracker::RetryTracker;
 
 use crate::actor::{MessageKind, MessagePurpose};
-use crate::ledger::Ledger;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RetryCause {
@@ -77,11 +76,6 @@ impl RetryCounts {
             RetryCause::Prompted => retries.prompted += 1,
         }
     }
-}
-
-/// The retries of a finished run.
-pub fn retries(ledger: &Ledger) -> &RetryCounts {
-    &ledger.carried.retries
 }
 
 /// The role of one message.

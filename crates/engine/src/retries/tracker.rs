@@ -16,7 +16,7 @@ struct Retry {
 /// The circumstances of the running handler that make its messages retries.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 struct SendScope {
-    /// The number of calls of `Context::repeating` that enclose the current effect, less those of `send_first`.
+    /// The number of calls of `Context::repeating` that enclose the current effect, less those of `Context::sending_first`.
     repeating: i32,
     /// If the handler has received a repeat: the link back to its sender, and its cause.
     answering: Option<(Endpoints, RetryCause)>,

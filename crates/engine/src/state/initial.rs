@@ -59,14 +59,6 @@ impl Initial {
         own.chain([(None, &self.common)]).map(|(node, state)| (node, state.iter().collect())).collect()
     }
 
-    pub fn of(settings: &Settings) -> Option<&Initial> {
-        settings.initial.as_deref()
-    }
-
-    pub fn set(settings: &mut Settings, initial: Option<Initial>) {
-        settings.initial = initial.map(Box::new);
-    }
-
     pub fn state(&self, node: NodeId) -> State {
         let values = self.common.iter().chain(self.by_node.get(&node).into_iter().flat_map(State::iter));
         values.map(|(name, value)| (name, value.clone())).collect()

@@ -3,7 +3,6 @@
 use super::{Datum, State};
 use crate::collections::ChunkMap;
 use crate::id::{NodeId, NodeSet};
-use crate::setup::Settings;
 use crate::time::Time;
 
 /// The values of declared state that a trace may read.
@@ -20,16 +19,6 @@ pub enum StateDetail {
     Private,
     /// [`StateLog::moments`] instead of the changes.
     Moments,
-}
-
-/// Makes a traced run keep a [`StateLog`].
-pub fn request_states(settings: &mut Settings, detail: StateDetail) {
-    settings.traced_states = Some(detail);
-}
-
-/// Spends the budget only on these periods, which ascend and include their ends. Each begins with changes that have no event.
-pub fn limit_states(settings: &mut Settings, periods: Vec<(Time, Time)>) {
-    settings.state_periods = periods;
 }
 
 /// The declared states at one moment.
@@ -82,7 +71,7 @@ pub struct StateLog {
     pub changes: Vec<StateChange>,
     /// The declared state of each node at the start, and after each change. `None` while the node is down.
     pub moments: Vec<(Time, NodeId, Option<State>)>,
-    /// See [`limit_states`]. Empty for the whole trace.
+    /// See [`crate::setup::Settings::state_periods`]. Empty for the whole trace.
     pub periods: Vec<(Time, Time)>,
     /// The name and the nodes of each of the scenario's roles.
     pub roles: Vec<(String, NodeSet)>,

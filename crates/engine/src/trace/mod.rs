@@ -24,7 +24,6 @@ use crate::time::Time;
 use crate::waits::WaitGraph;
 use crate::wire::fields::Value;
 pub(crate) use causes::MessageKey;
-#[doc(hidden)]
 pub use recorder::FAULTS_MAX;
 pub use recorder::OperationTexts;
 pub(crate) use recorder::{MessageContent, MessageHeader, Recorder};
@@ -281,12 +280,10 @@ pub struct Trace {
     program_names: Option<ProgramNames>,
     program_details: programs::ProgramDetails,
     /// The operations in the evidence of the checks that failed.
-    #[doc(hidden)]
     pub blamed_operations: Vec<OpId>,
 }
 
 /// The names in a trace of real programs.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProgramNames {
     /// One name for each id below [`Trace::nodes`].
@@ -299,17 +296,16 @@ pub struct ProgramNames {
 
 impl Trace {
     /// `None` unless the nodes are real programs, whose messages are JSON.
-    #[doc(hidden)]
     pub fn program_names(&self) -> Option<&ProgramNames> {
         self.program_names.as_ref()
     }
 
-    #[doc(hidden)]
     pub fn set_program_names(&mut self, names: ProgramNames) {
         self.program_names = Some(names);
     }
 
-    pub(crate) fn events_before_fault(&self, at: Time, fault: &Fault) -> usize {
+    /// The number of events that precede one of [`Trace::faults`].
+    pub fn events_before_fault(&self, &(at, ref fault): &(Time, Fault)) -> usize {
         let late_faults = &self.details.late_faults;
         let of_instant = late_faults[late_faults.partition_point(|late| late.at < at)..].iter().take_while(|late| late.at == at);
         let within_instant = of_instant.filter(|late| late.fault == *fault).map(|late| late.events_before).next().unwrap_or(0);
@@ -318,21 +314,38 @@ impl Trace {
         self.events.partition_point(|event| event.at <= at).min(earlier + within_instant)
     }
 
-    pub(crate) fn retry_cause(&self, message: u32) -> Option<RetryCause> {
+    /// `None` unless the message with this id is a retry.
+    pub fn retry_cause(&self, message: u32) -> Option<RetryCause> {
         self.details.retries.get(&message).copied()
     }
 
-    pub(crate) fn message_value(&self, event: &TraceEvent) -> Option<Datum> {
+    /// The content of a message between replicas, if the event is its sending.
+    pub fn message_value(&self, event: &TraceEvent) -> Option<Datum> {
         let TraceEventKind::Send { kind, content, .. } = event.kind else { return None };
         let is_of_protocol = usize::from(kind) < self.kinds.len() - CLIENT_KIND_COUNT && self.program_names.is_none();
         is_of_protocol.then(|| self.details.messages.datum(content))
     }
 
-    pub(crate) fn wait_graph(&self) -> Option<&WaitGraph> {
+    /// `None` unless the run had [`crate::setup::Settings::records_waits`] and stayed below [`WaitGraph::STEPS_MAX`].
+    pub fn wait_graph(&self) -> Option<&WaitGraph> {
         self.details.waits.as_ref()
     }
 
-    pub(crate) fn event_log(&self) -> Option<&EventLog> {
+    /// `None` unless the run had [`crate::setup::Settings::traced_states`].
+    pub fn state_log(&self) -> Option<&StateLog> {
+        self.state_log.as_deref()
+    }
+
+    /// Keeps the changes of state in step with events that have been removed. `new_index` maps the old index of an event.
+    pub fn renumber_states(&mut self, new_index: &dyn Fn(u32) -> Option<u32>) {
+        if let Some(log) = self.state_log.as_mut().map(Rc::make_mut) {
+            log.changes.retain(|change| change.event.is_none_or(|event| new_index(event).is_some()));
+            log.changes.iter_mut().for_each(|change| change.event = change.event.and_then(new_index));
+        }
+    }
+
+    /// `None` unless the run had [`crate::setup::Settings::logs_events`].
+    pub fn event_log(&self) -> Option<&EventLog> {
         self.details.log.as_ref()
     }
 
@@ -353,7 +366,6 @@ impl Trace {
     }
 
     /// Names the timers by their indices, for a protocol that declares none.
-    #[doc(hidden)]
     pub fn set_timer_names(&mut self, names: Vec<impl std::fmt::Debug + 'static>) {
         Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::new(names);
     }
@@ -373,13 +385,12 @@ impl Trace {
 
     /// The fields of the message that the event sends to a replica. `None` for other events, and if the [text](Trace::text) must
     /// word the message: it is cut, or a hand-written `Debug` or a field with `#[wire(skip)]` makes it differ from the fields.
-    #[doc(hidden)]
     pub fn fields(&self, event: &TraceEvent) -> Option<Value<'static>> {
         let TraceEventKind::Send { kind, content, .. } = event.kind else { return None };
         if usize::from(kind) < self.kinds.len() - CLIENT_KIND_COUNT { self.details.messages.fields(content) } else { None }
     }
 
-    /// What a [falsifying](crate::fault::Behaviour::falsifying) node changed in the message that the event sends, such as
+    /// What a [falsifying](crate::fault::Behaviour::Falsifying) node changed in the message that the event sends, such as
     /// `vote.view changed from 3 to 4`.
     pub fn lie(&self, event: &TraceEvent) -> Option<&str> {
         let TraceEventKind::Send { message, .. } = event.kind else { return None };
@@ -434,9 +445,7 @@ impl Trace {
                 event.cause.filter(|_| !matches!(event.kind, TraceEventKind::Receive { .. } | TraceEventKind::Synced(_)))
             })
             .collect();
-        crate::internal::renumber_states(self, &|event| {
-            new_indices[event as usize].or_else(|| new_indices[causes[event as usize]? as usize])
-        });
+        self.renumber_states(&|event| new_indices[event as usize].or_else(|| new_indices[causes[event as usize]? as usize]));
         self.omitted_events += (self.events.len() - past.len()) as u64;
         self.events = past.iter().map(|index| self.events[*index]).collect();
         for event in &mut self.events {

@@ -11,7 +11,6 @@ use super::{
     TracedOperation,
 };
 use crate::actor::{Actor, Fact};
-use crate::additions::HasAdditions;
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::event_log::{EventLog, LogEntry};
@@ -601,7 +600,7 @@ impl<A: Actor> Recording<A> {
             details: Rc::new(EventDetails {
                 given_up,
                 late_faults: self.late_faults,
-                former_targets: outcome.additions().former_targets.clone(),
+                former_targets: outcome.former_targets.clone(),
                 messages: LazyTexts::of_messages(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),

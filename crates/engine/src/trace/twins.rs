@@ -1,4 +1,4 @@
-//! Which events of a trace belong to a node's twin (see [`crate::fault::Behaviour::twins`]). Messages and facts are marked by
+//! Which events of a trace belong to a node's twin (see [`crate::fault::Behaviour::Twins`]). Messages and facts are marked by
 //! their own numbers, which stay valid when events are removed from the trace.
 
 use super::{Trace, TraceEvent, TraceEventKind};

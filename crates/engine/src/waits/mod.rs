@@ -15,13 +15,7 @@ pub(crate) use recorder::WaitRecorder;
 use crate::collections::{ChunkMap, ChunkSet, HashMap};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::DropCause;
-use crate::setup::Settings;
 use crate::time::Time;
-
-/// Makes a traced run keep a [`WaitGraph`], whatever its trace selects, and the single waits behind its measures of events.
-pub fn request_wait_graph(settings: &mut Settings) {
-    settings.records_waits = true;
-}
 
 /// An index into [`WaitGraph::steps`].
 pub type StepId = u32;

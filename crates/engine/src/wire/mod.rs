@@ -2,7 +2,7 @@
 
 #![warn(missing_docs)]
 
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub mod fields;
 pub(crate) mod mentions;
 mod standard;
@@ -15,7 +15,6 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 use std::rc::Rc;
 
-#[doc(hidden)]
 pub use crate::event_log::Datum;
 pub use crate::falsify::{Copier, ListEdit};
 pub use crate::falsify::{FieldVisitor, WireField};
@@ -65,7 +64,7 @@ pub trait Wire {
         count.0
     }
 
-    /// Hands the encoded fields to a trace, or to a [falsifying](crate::fault::Behaviour::falsifying) node, which may change one.
+    /// Hands the encoded fields to a trace, or to a [falsifying](crate::fault::Behaviour::Falsifying) node, which may change one.
     /// The derives write this method. By default a value has no fields, so that liars can only swap it for one that they have seen.
     ///
     /// ```

@@ -15,7 +15,6 @@ pub use population::{
 };
 pub(crate) use request_generator::RequestGenerator;
 pub(crate) use request_trace::RecordedCosts;
-#[doc(hidden)]
 pub use request_trace::{RecordedOperation, RequestTrace};
 use std::rc::Rc;
 pub(crate) use writes::Writes;

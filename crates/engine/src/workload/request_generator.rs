@@ -3,10 +3,10 @@
 //! what happens in the run, except for the expected value of a compare-and-set and whether a lock operation acquires or releases.
 
 use super::{AdminCommand, ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice, RequestTrace};
-use crate::description::RunDescription;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::{RandomDuration, Sampler};
 use crate::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
+use crate::setup::Setup;
 use crate::time::Nanos;
 use std::ops::Range;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub(crate) struct RequestGenerator {
 }
 
 impl RequestGenerator {
-    pub(crate) fn new(population: &Population, streams: &RandomStreams, run: &RunDescription) -> RequestGenerator {
+    pub(crate) fn new(population: &Population, streams: &RandomStreams, run: &Setup) -> RequestGenerator {
         let mix = &population.mix;
         assert!(population.clients > 0 && !population.homes.is_empty(), "a population needs clients and homes: {population:?}");
         let is_listed = matches!(population.load_model, LoadModel::Listed { .. });

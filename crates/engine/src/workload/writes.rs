@@ -1,7 +1,6 @@
 //! What the operations of a workload write, beyond what a [`ClientOperation`](super::ClientOperation) can say.
 
 use super::request_trace::ValueFinder;
-use crate::setup::Settings;
 use crate::wire::Wire;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -14,16 +13,6 @@ pub struct Writes {
     pub planned_fresh_keys: Range<u32>,
     /// Whether the `amount` of each planned update is the value that it writes, or 0 for a fresh value.
     pub amounts_are_values: bool,
-}
-
-impl Writes {
-    pub fn of(settings: &Settings) -> &Writes {
-        &settings.writes
-    }
-
-    pub fn of_mut(settings: &mut Settings) -> &mut Writes {
-        &mut settings.writes
-    }
 }
 
 /// The value that a request writes, which is the last one that its encoding marks.

@@ -7,11 +7,11 @@ use crate::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of}
 use crate::actor::{Actor, Message};
 use crate::collections::ChunkSet;
 use crate::context::Effect;
-use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation};
 use crate::schedule::Schedule;
+use crate::setup::Setup;
 use std::fmt::Debug;
 
 /// Evidence shows at most this many characters of a message, which may hold a whole log.
@@ -44,7 +44,7 @@ pub(crate) struct Actions<A: Actor> {
 }
 
 impl<A: Actor> Actions<A> {
-    pub(super) fn new(run: &RunDescription, options: &A::Options) -> Actions<A> {
+    pub(super) fn new(run: &Setup, options: &A::Options) -> Actions<A> {
         let checkers = A::new_checkers(options);
         let has_checks = !checkers.shared.is_empty() || !checkers.invariants.is_empty();
         let is_watched = has_checks || !run.settings.expected_costs.is_empty() || A::monitor_sees_messages(options);

@@ -10,8 +10,6 @@ use super::{StepEntry, World};
 use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::chain::Chain;
-use crate::compat::repeats::nesting_step;
-use crate::compat::stand_aside::{HANDS_OVER, STANDS_ASIDE};
 use crate::context::Effect;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
@@ -159,15 +157,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, chain.extended(), &message),
-            Effect::AddRecipient(STANDS_ASIDE) => self.record_standing_aside(id),
-            Effect::AddRecipient(HANDS_OVER) => {
-                let successor = self.multicast_recipients.pop().expect("the successor precedes a hand-over");
-                self.record_hand_over(id, successor);
-            }
-            Effect::AddRecipient(to) => match nesting_step(to) {
-                Some(step) => self.retries.nest(step),
-                None => self.multicast_recipients.push(to),
-            },
+            Effect::StandAside => self.record_standing_aside(id),
+            Effect::HandOver(successor) => self.record_hand_over(id, successor),
+            Effect::BeginRepeats => self.retries.nest(1),
+            Effect::EndRepeats => self.retries.nest(-1),
+            Effect::AddRecipient(to) => self.multicast_recipients.push(to),
             Effect::Multicast(message) => {
                 let mut to = std::mem::take(&mut self.multicast_recipients);
                 self.multicast(id, &mut to, chain.extended(), &message);

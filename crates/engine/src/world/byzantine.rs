@@ -9,7 +9,7 @@ use crate::actor::{Actor, Message};
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::falsify::falsify;
-use crate::fault::{Behaviour, BehaviourKind};
+use crate::fault::Behaviour;
 use crate::id::NodeId;
 use crate::latency::Sampler;
 use crate::ledger::Observer;
@@ -133,7 +133,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.signatures.compromise_key(id);
             self.monitor.byzantine(id);
         }
-        self.set_twins(id, behaviour.as_twins(), fault_index);
+        let twins_period = if let Behaviour::Twins(period) = behaviour { Some(*period) } else { None };
+        assert_ne!(twins_period, Some(0), "the period of twins must not be 0");
+        self.set_twins(id, twins_period, fault_index);
         // From now on `deliver_to_byzantine` must see each delivery, even of messages that are in flight.
         self.partitions.exhaust_epochs();
         self.update_message_inspection();
@@ -201,8 +203,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1),
             additions,
         };
-        match active_behaviour.behaviour.kind() {
-            BehaviourKind::Falsifying(probability) => {
+        match active_behaviour.behaviour {
+            Behaviour::Falsifying(probability) => {
                 let count = self.byzantine.sent_counts.entry((from, to, message.kind())).or_insert(0);
                 *count += 1;
                 let draw = forger.shared_choice(&((from, to), message.kind() as u32, *count));
@@ -212,7 +214,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 // Half of the broadcasts have one lie for all recipients, so that honest nodes can agree on it.
                 let common_choice = forger.shared_choice(&(message.wire_digest(), *count));
                 let choice = if common_choice & 1 == 0 { common_choice } else { lane(draw, 0) };
-                let is_bold = self.run.has_bold_lies;
+                let is_bold = self.run.settings.has_bold_lies;
                 let Some((falsified, lie)) = falsify(&message, &self.byzantine.seen_messages, &forger, is_bold, choice) else {
                     return Some(message);
                 };
@@ -220,18 +222,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.recorder.record(|trace| trace.next_lie = Some(lie.describe(Value::of(&message), Value::of(&falsified))));
                 Some(falsified)
             }
-            BehaviourKind::Twins(_) => Some(message),
-            BehaviourKind::Silent => {
+            Behaviour::Twins(_) => Some(message),
+            Behaviour::Silent => {
                 record.messages_lost += 1;
                 None
             }
-            BehaviourKind::Delaying => {
+            Behaviour::Delaying(_) => {
                 record.messages_changed += 1;
                 let delay = active_behaviour.delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, chain, delay, DelayedSend::Message(to, chain, message));
                 None
             }
-            BehaviourKind::Equivocating => {
+            Behaviour::Equivocating => {
                 // The seed selects the odd or the even nodes to receive forgeries. They all get the same forged content.
                 let receives_forgery = (active_behaviour.seed ^ u64::from(to.0)) & 1 != 0;
                 let forge = || message.forge_signed(mix(message.wire_digest(), active_behaviour.seed), &forger);
@@ -239,12 +241,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 record.messages_changed += u64::from(forged.is_some());
                 Some(forged.unwrap_or(message))
             }
-            BehaviourKind::Forging(probability) => {
+            Behaviour::Forging(probability) => {
                 let forged = if probability.happens(draw) { message.forge_signed(lane(draw, 0), &forger) } else { None };
                 record.messages_changed += u64::from(forged.is_some());
                 Some(forged.unwrap_or(message))
             }
-            BehaviourKind::Replaying(probability) => {
+            Behaviour::Replaying(probability) => {
                 let replayed = if probability.happens(draw) && !active_behaviour.recent_messages.is_empty() {
                     let index = Draw(lane(draw, 0)).below(active_behaviour.recent_messages.len() as u64);
                     record.messages_changed += 1;
@@ -304,20 +306,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn reply_byzantine(&mut self, from: NodeId, chain: Chain, reply: ClientReply<A>) {
         let active_behaviour = &self.byzantine.active[&from];
         let fault_index = active_behaviour.fault_index;
-        match active_behaviour.behaviour.kind() {
-            BehaviourKind::Silent => self.fault_records[fault_index].messages_lost += 1,
-            BehaviourKind::Delaying => {
+        match active_behaviour.behaviour {
+            Behaviour::Silent => self.fault_records[fault_index].messages_lost += 1,
+            Behaviour::Delaying(_) => {
                 self.fault_records[fault_index].messages_changed += 1;
                 let draw = self.byzantine.draw(from);
                 let delay = self.byzantine.active[&from].delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, chain, delay, DelayedSend::Reply(reply, chain));
             }
-            BehaviourKind::Replaying(_) | BehaviourKind::Twins(_) => self.send_reply(reply, chain),
-            behaviour @ (BehaviourKind::Equivocating | BehaviourKind::Forging(_) | BehaviourKind::Falsifying(_)) => {
+            Behaviour::Replaying(_) | Behaviour::Twins(_) => self.send_reply(reply, chain),
+            Behaviour::Equivocating | Behaviour::Forging(_) | Behaviour::Falsifying(_) => {
                 // Do not advance the node's draw counter, so that responses do not affect the draws for other messages.
                 let draw = mix(active_behaviour.seed, u64::from(reply.operation.0));
-                let should_forge = match behaviour {
-                    BehaviourKind::Forging(probability) | BehaviourKind::Falsifying(probability) => probability.happens(draw),
+                let should_forge = match active_behaviour.behaviour {
+                    Behaviour::Forging(probability) | Behaviour::Falsifying(probability) => probability.happens(draw),
                     _ => (active_behaviour.seed ^ u64::from(self.operations.outcomes[reply.operation.index()].client)) & 1 != 0,
                 };
                 let forged = match &reply.body {

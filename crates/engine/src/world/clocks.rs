@@ -6,7 +6,6 @@ use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::clock::{Clock, Spread};
 use crate::collections::CompactSort;
-use crate::description::RunDescription;
 use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
 use crate::latency::RandomDuration;
@@ -15,7 +14,7 @@ use crate::outcome::{ClockBound, RunError};
 use crate::queue::Key;
 use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
-use crate::setup::ClockGroup;
+use crate::setup::{ClockGroup, Setup};
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 
@@ -27,7 +26,7 @@ const PHASE_LANE: u32 = 2;
 const JUMPS_LANE: u32 = 3;
 
 /// The initial clock of each replica. Empty if all clocks show true time throughout the run.
-pub(super) fn build_clocks(run: &RunDescription, key: StreamKey) -> Vec<Clock> {
+pub(super) fn build_clocks(run: &Setup, key: StreamKey) -> Vec<Clock> {
     let is_clock_fault = |fault: &ScheduledFault| matches!(fault.fault, Fault::ClockJump(..) | Fault::Drift(..));
     // Only timers on a clock can be late, so that the others need no look-up.
     if run.clocks.is_empty() && !run.faults.iter().any(is_clock_fault) && run.settings.late_timers.is_empty() {
@@ -69,7 +68,7 @@ struct BoundCheck {
 }
 
 impl ClockBounds {
-    pub(super) fn new(run: &RunDescription) -> ClockBounds {
+    pub(super) fn new(run: &Setup) -> ClockBounds {
         let mut by_node = Vec::new();
         for group in &run.clocks {
             let Some(bound_ns) = group.bound_ns else { continue };
@@ -129,7 +128,7 @@ pub(crate) struct JumpGenerator {
 
 impl JumpGenerator {
     /// One entry per clock with jumps, ordered by node.
-    pub(super) fn build_all(run: &RunDescription) -> Vec<(NodeId, JumpGenerator)> {
+    pub(super) fn build_all(run: &Setup) -> Vec<(NodeId, JumpGenerator)> {
         let mut generators = Vec::new();
         for group in &run.clocks {
             let Some(jumps) = &group.jumps else { continue };

@@ -6,7 +6,6 @@ use crate::actions::{Audit, Cost, CostEvent, CostModel, Step};
 use crate::actor::{Actor, Message, Timer};
 use crate::clock::Spread;
 use crate::collections::ChunkSet;
-use crate::description::RunDescription;
 use crate::fault::Fault;
 use crate::finding::Finding;
 use crate::id::NodeId;
@@ -15,7 +14,7 @@ use crate::monitor::PropertyViolation;
 use crate::random::Probability;
 use crate::schedule::Schedule;
 use crate::script::Fate;
-use crate::setup::Link;
+use crate::setup::{Link, Setup};
 use std::fmt::Debug;
 
 /// Shows an event to the cost model, if the run has one. A method would borrow the whole world.
@@ -43,7 +42,7 @@ pub(crate) struct Auditor<A: Actor> {
 
 impl<A: Actor> Auditor<A> {
     /// `None` unless the scenario expects a check of cost.
-    pub(super) fn new(run: &RunDescription, options: &A::Options) -> Option<Box<Auditor<A>>> {
+    pub(super) fn new(run: &Setup, options: &A::Options) -> Option<Box<Auditor<A>>> {
         let expected = &run.settings.expected_costs;
         if expected.is_empty() {
             return None;
@@ -125,7 +124,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 }
 
 /// A fault with a trigger counts only once that fires.
-fn is_calm(run: &RunDescription) -> bool {
+fn is_calm(run: &Setup) -> bool {
     let is_reliable = |link: &Link| {
         [link.loss, link.duplication] == [Probability::never(); 2] && link.bursts.is_none() && link.corruption.is_none()
     };
@@ -138,16 +137,16 @@ fn is_calm(run: &RunDescription) -> bool {
         && run.script.messages.values().flat_map(|fates| fates.values()).all(is_intact)
 }
 
-fn has_exact_clocks(run: &RunDescription) -> bool {
+fn has_exact_clocks(run: &Setup) -> bool {
     run.clocks.iter().all(|group| group.drift_ppb == Spread::ZERO && group.wander.is_none())
         && !run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Drift(..)))
 }
 
-fn has_punctual_timers(run: &RunDescription) -> bool {
+fn has_punctual_timers(run: &Setup) -> bool {
     let settings = &run.settings;
     let may_pause = run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Pause(_) | Fault::Slow(..)));
     let may_react = settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty());
-    let may_queue = !run.hosts.is_empty() || !settings.bottlenecks.hosts.is_empty();
+    let may_queue = !run.hosts.is_empty();
     let is_steered = !settings.late_timers.is_empty() || !settings.steps.is_empty();
     has_exact_clocks(run) && !(may_pause || may_react || may_queue || is_steered)
 }

@@ -11,9 +11,7 @@ use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actions::CostEvent;
 use crate::actor::Actor;
-use crate::additions::DiskLoad;
 use crate::chain::Chain;
-use crate::description::RunDescription;
 use crate::disk::reclaim::without_freed;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::fault::UnsyncedTail;
@@ -21,11 +19,12 @@ use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::Observer;
-use crate::outcome::{DiskTotals, RunError};
+use crate::outcome::{DiskLoad, DiskTotals, RunError};
 use crate::queue::Key;
 use crate::random::{Draw, StreamKey};
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
+use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
 use std::cmp::Reverse;
@@ -65,7 +64,7 @@ struct DiskKind {
 }
 
 impl<R: Wire> DiskStates<R> {
-    pub(super) fn new(run: &RunDescription, key: StreamKey) -> DiskStates<R> {
+    pub(super) fn new(run: &Setup, key: StreamKey) -> DiskStates<R> {
         let mut kinds = vec![DiskKind { sync_latency: None, capacity_bytes: None }];
         let mut by_node = Vec::new();
         for disks in &run.disks {

@@ -7,9 +7,7 @@ mod outbox;
 use super::triggers::NodeAction;
 use super::{NodeStatus, TimelineEvent, World};
 use crate::actor::{Actor, Message, MessageKind};
-use crate::bottlenecks::TimePerByte;
 use crate::chain::Chain;
-use crate::description::RunDescription;
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
 use crate::latency::{RandomDuration, Sampler};
@@ -21,7 +19,7 @@ use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::service::Server;
-use crate::setup::{HostGroup, KindService, OverflowPolicy, Settings};
+use crate::setup::{HostGroup, KindService, OverflowPolicy, Setup, TimePerByte};
 use crate::time::{Nanos, Time};
 use crate::trace::MessageKey;
 use crate::waits::Delay;
@@ -92,16 +90,15 @@ struct HostKind {
 }
 
 impl HostKind {
-    fn new(hosts: &HostGroup, usual_service: &RandomDuration, settings: &Settings, names: &[&str]) -> HostKind {
-        let (exceptions, limits) = (&settings.services_by_kind, settings.bottlenecks.of_hosts(&hosts.nodes));
+    fn new(hosts: &HostGroup, usual_service: &RandomDuration, names: &[&str]) -> HostKind {
         let service_of = |name: &&str| {
-            let exception = exceptions.iter().find(|exception| exception.kind == *name && exception.nodes == hosts.nodes);
+            let exception = hosts.services_by_kind.iter().find(|exception| exception.kind == *name);
             exception.map_or(Some(usual_service), |exception| exception.service.as_ref()).map(RandomDuration::sampler)
         };
         HostKind {
             services: names.iter().map(service_of).collect(),
-            service_per_byte: limits.and_then(|limits| limits.service_per_byte),
-            send_time: limits.and_then(SendTime::new),
+            service_per_byte: hosts.service_per_byte,
+            send_time: SendTime::new(hosts),
             inbox_capacity: hosts.inbox,
             overflow: hosts.overflow,
         }
@@ -163,12 +160,9 @@ impl<M> Host<M> {
 }
 
 impl<M> HostStates<M> {
-    pub(super) fn new(run: &RunDescription, message_kinds: &[MessageKind], key: StreamKey) -> HostStates<M> {
-        let exceptions = &run.settings.services_by_kind;
+    pub(super) fn new(run: &Setup, message_kinds: &[MessageKind], key: StreamKey) -> HostStates<M> {
         let names = || std::iter::once(KindService::CLIENT_REQUEST).chain(message_kinds.iter().map(|kind| kind.name));
-        for KindService { nodes, kind, .. } in exceptions {
-            let has_hosts = run.hosts.iter().any(|hosts| hosts.nodes == *nodes && hosts.service.is_some());
-            assert!(has_hosts, "the nodes {nodes} are not a group of hosts with a service time");
+        for KindService { kind, .. } in run.hosts.iter().flat_map(|hosts| &hosts.services_by_kind) {
             assert!(names().any(|name| name == *kind), "the protocol has no kind of message {kind:?}");
         }
         let (mut kinds, mut by_node) = (Vec::new(), Vec::new());
@@ -176,7 +170,7 @@ impl<M> HostStates<M> {
             let Some(service) = &hosts.service else { continue };
             by_node.extend((by_node.len() as u32..run.nodes).map(|id| Host::new(NodeId(id))));
             hosts.nodes.iter().for_each(|node| by_node[node.index()].kind = Some(kinds.len() as u32));
-            kinds.push(HostKind::new(hosts, service, &run.settings, &names().collect::<Vec<_>>()));
+            kinds.push(HostKind::new(hosts, service, &names().collect::<Vec<_>>()));
         }
         HostStates { key, kinds, by_node, waits: WaitTimes::default(), meter: Meter::new(&run.settings.metered_periods) }
     }

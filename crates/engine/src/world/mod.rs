@@ -44,7 +44,6 @@ use crate::collections::HashMap;
 use crate::context::{Context, Effect};
 use crate::convergence::Convergence;
 use crate::coverage::Coverage;
-use crate::description::RunDescription;
 use crate::events::Gatherer;
 use crate::fault::absent_at_start;
 use crate::fault::timeline::FaultLog;
@@ -65,7 +64,7 @@ use crate::retries::RetryTracker;
 use crate::rivals::RivalLeaders;
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
-use crate::setup::TieBreak;
+use crate::setup::{Setup, TieBreak};
 use crate::signature::Signatures;
 use crate::time::Time;
 use crate::trace::Recorder;
@@ -95,7 +94,7 @@ use unsent::UnsentMessages;
 /// A simulated system that runs the protocol `A`, reports to the observer `O` and keeps its pending events in `S`.
 #[derive(Clone)]
 pub(crate) struct World<A: Actor, O: Observer, S> {
-    pub(crate) run: RunDescription,
+    pub(crate) run: Setup,
     pub(crate) options: A::Options,
     pub(crate) now: Time,
     pub(crate) nodes: Vec<Node<A, O>>,
@@ -265,7 +264,7 @@ enum Deferred<M> {
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Creates the replicas, but does not start them.
-    pub(crate) fn new(description: RunDescription, options: &A::Options, workload: Workload<A::Request>) -> World<A, O, S> {
+    pub(crate) fn new(description: Setup, options: &A::Options, workload: Workload<A::Request>) -> World<A, O, S> {
         let run = &description;
         assert!(run.nodes > 0, "a setup needs at least one replica");
         let highest_node = run.node_sets().filter_map(NodeSet::last).max();

@@ -31,7 +31,7 @@ pub(crate) struct Operations<A: Actor> {
     pub(crate) late_responses: BTreeMap<OpId, Time>,
     /// The operations that ended with the refusal of a replica that was down.
     pub(crate) refused_while_down: ChunkSet<OpId>,
-    /// See [`crate::internal::delays_of`].
+    /// See [`crate::outcome::Outcome::delays_of`].
     pub(crate) retried_delays: ChunkMap<OpId, u16>,
     /// The replica whose response ended an operation, unless the client had contacted it last.
     pub(crate) other_responders: ChunkMap<OpId, NodeId>,

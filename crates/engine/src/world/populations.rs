@@ -6,12 +6,11 @@ use super::World;
 use super::clients::Client;
 use crate::actor::Actor;
 use crate::collections::ChunkSet;
-use crate::description::RunDescription;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::random::{Permutation, RandomStreams};
 use crate::schedule::{Event, Schedule};
-use crate::setup::PlannedOperation;
+use crate::setup::{PlannedOperation, Setup};
 use crate::time::Nanos;
 use crate::workload::{ClientOperation, ListedOperation, LoadModel, ReplicaChoice, RequestGenerator};
 
@@ -82,7 +81,7 @@ impl PopulationState {
 
 /// Creates the populations and all clients. Clients of planned operations come first.
 pub(super) fn build_populations<R>(
-    run: &RunDescription,
+    run: &Setup,
     planned_operations: &[PlannedOperation<R>],
     streams: &RandomStreams,
     ranks: &Permutation,

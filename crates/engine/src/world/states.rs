@@ -43,6 +43,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.run.settings.initial.is_some() && self.run.faults.iter().any(is_crash_at_start) {
             let sends = |effect: &Effect<A>| {
                 matches!(effect, Effect::Send(..) | Effect::Broadcast(_) | Effect::AddRecipient(_) | Effect::Multicast(_))
+                    || matches!(effect, Effect::StandAside | Effect::HandOver(_))
             };
             self.effects.retain(|effect| !sends(effect));
         }

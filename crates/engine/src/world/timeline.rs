@@ -4,10 +4,9 @@
 use super::states::Probe;
 use crate::collections::ChunkMap;
 use crate::collections::CompactSort;
-use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::named_steps::StepAction;
-use crate::setup::PlannedOperation;
+use crate::setup::{PlannedOperation, Setup};
 use crate::time::Time;
 
 /// An external event. The `usize` fields are indices into the setup's lists of branches, network changes and faults.
@@ -27,7 +26,7 @@ pub(crate) enum TimelineEvent {
 }
 
 /// The events known at the start of a run: faults without triggers, planned operations, network changes and branches.
-pub(super) fn planned_events<R>(run: &RunDescription, operations: &[PlannedOperation<R>]) -> Vec<(Time, TimelineEvent)> {
+pub(super) fn planned_events<R>(run: &Setup, operations: &[PlannedOperation<R>]) -> Vec<(Time, TimelineEvent)> {
     let faults = run.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.is_none());
     let faults = faults.map(|(index, fault)| (fault.at, TimelineEvent::Fault(index)));
     let operations = (0..).zip(operations).map(|(index, planned)| (planned.at, TimelineEvent::InvokeOperation(OpId(index))));
@@ -48,7 +47,7 @@ pub(crate) struct Timeline {
     /// From this index on, all planned events are branches. They do not keep a run from ending early.
     trailing_branches: usize,
     /// The events added during the run, keyed by time and insertion order.
-    untargeted_events: ChunkMap<(Time, u64), TimelineEvent>,
+    added_events: ChunkMap<(Time, u64), TimelineEvent>,
     added_count: u64,
     /// The end of the run, in ns.
     end: u64,
@@ -68,7 +67,7 @@ impl Timeline {
             trailing_branches: last_event.map_or(0, |index| index + 1),
             planned_events,
             next_index: 0,
-            untargeted_events: ChunkMap::new(),
+            added_events: ChunkMap::new(),
             added_count: 0,
             end,
             next_sample: u64::MAX,
@@ -110,20 +109,20 @@ impl Timeline {
 
     /// Whether no event is pending. Triggered faults may still add events later.
     pub(crate) fn is_empty(&self) -> bool {
-        self.next_index >= self.trailing_branches && self.untargeted_events.is_empty()
+        self.next_index >= self.trailing_branches && self.added_events.is_empty()
     }
 
     /// Adds an event. At equal times, planned events come first.
     pub(super) fn add(&mut self, at: Time, event: TimelineEvent) {
-        self.untargeted_events.insert((at, self.added_count), event);
+        self.added_events.insert((at, self.added_count), event);
         self.added_count += 1;
         self.update_horizon();
     }
 
     /// Removes the first added event that matches.
     pub(super) fn remove(&mut self, matches: impl Fn(TimelineEvent) -> bool) -> Option<(Time, TimelineEvent)> {
-        let (&key, &event) = self.untargeted_events.iter().find(|(_, event)| matches(**event))?;
-        self.untargeted_events.remove(&key);
+        let (&key, &event) = self.added_events.iter().find(|(_, event)| matches(**event))?;
+        self.added_events.remove(&key);
         self.update_horizon();
         Some((key.0, event))
     }
@@ -131,7 +130,7 @@ impl Timeline {
     /// Removes the next event; `None` if the run ends before it.
     pub(crate) fn pop(&mut self) -> Option<(Time, TimelineEvent)> {
         let next_planned = self.planned_events.get(self.next_index).copied();
-        let next_added = self.untargeted_events.first_key_value().map(|((at, _), event)| (*at, *event));
+        let next_added = self.added_events.first_key_value().map(|((at, _), event)| (*at, *event));
         let next_event = match (next_planned, next_added) {
             (Some(planned), Some(added)) if added.0 < planned.0 => added,
             (Some(planned), _) => planned,
@@ -143,7 +142,7 @@ impl Timeline {
         if Some(next_event) == next_planned {
             self.next_index += 1;
         } else {
-            self.untargeted_events.pop_first();
+            self.added_events.pop_first();
         }
         self.update_horizon();
         Some(next_event)
@@ -162,7 +161,7 @@ impl Timeline {
     /// Recomputes the horizon. Call this whenever the next event may have changed.
     fn update_horizon(&mut self) {
         let planned = self.planned_events.get(self.next_index).map_or(u64::MAX, |(at, _)| at.0);
-        let added = self.untargeted_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);
+        let added = self.added_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);
         self.horizon =
             planned.min(added).min(self.end).min(self.next_sample).min(self.probes.last().map_or(u64::MAX, |(at, _)| at.0));
     }

@@ -4,7 +4,6 @@
 
 use super::{NodeStatus, TimelineEvent, World};
 use crate::actor::{Actor, FactKind, MessageKind};
-use crate::description::RunDescription;
 use crate::fault::{Fault, TriggerEvent};
 use crate::id::NodeId;
 use crate::ledger::Observer;
@@ -12,6 +11,7 @@ use crate::nemesis::Reactor;
 use crate::outcome::FaultRecord;
 use crate::random::mix;
 use crate::schedule::Schedule;
+use crate::setup::Setup;
 use crate::trace::StateSummary;
 
 /// What waits for each action. Outer vectors are indexed by fact or message kind.
@@ -52,7 +52,7 @@ pub(super) enum NodeAction {
 impl Triggers {
     /// # Panics
     /// If a trigger names a fact or a message that the protocol does not have.
-    pub(super) fn new(run: &RunDescription, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
+    pub(super) fn new(run: &Setup, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
         let (mut triggers, reactor) = (Triggers::default(), Reactor::new(run));
         let message_names: Vec<&'static str> = message_kinds.iter().map(|kind| kind.name).collect();
         let fact_names: Vec<&'static str> = fact_kinds.iter().map(|kind| kind.name).collect();

@@ -11,7 +11,7 @@ use super::{NodeStatus, World};
 use crate::actor::{Actor, Timer};
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
-use crate::context::Context;
+use crate::context::{Context, Effect};
 use crate::disk::{Damage, Disk};
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -220,7 +220,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let effects = std::mem::replace(&mut self.effects, outer_effects);
         let twin = self.byzantine.twins.nodes.get_mut(&id).and_then(|twinned| twinned.twin.as_mut());
         twin.expect("a handler cannot remove the twin").actor = Some(actor);
-        let mark = TWIN_MARK | crate::compat::stand_aside::count_without_hand_overs(&effects) as u64;
+        // Stored digests depend on this count, which omits hand-overs.
+        let effect_count = effects.iter().filter(|effect| !matches!(effect, Effect::HandOver(_))).count();
+        let mark = TWIN_MARK | effect_count as u64;
         self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
         self.apply_twin_effects(id, chain, effects);
     }

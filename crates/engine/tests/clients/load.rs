@@ -264,12 +264,10 @@ fn a_pool_keeps_its_rate_until_all_clients_are_busy() {
     let run = |timeout_ms: u64| {
         let population =
             Population { until: Time(SECOND), timeout: Some(timeout_ms * MILLISECOND), ..open_loop(3, constant_ms(10)) };
-        let setup = cluster_setup(2, 1, vec![population]);
-        let mut settings = setup.settings().clone();
-        settings.one_at_a_time.insert(0);
+        let mut setup = cluster_setup(2, 1, vec![population]);
+        setup.settings.one_at_a_time.insert(0);
         // The replicas never respond, so each operation lasts until its timeout.
-        let operations =
-            run_checked(&setup.with_settings(settings), &Config { silent: vec![0, 1], ..Config::default() }).outcome.operations;
+        let operations = run_checked(&setup, &Config { silent: vec![0, 1], ..Config::default() }).outcome.operations;
         for client in 0..3 {
             let starts: Vec<Time> = operations.iter().filter(|op| op.client == client).filter_map(|op| op.invoked()).collect();
             assert!(starts.len() > 5 && starts.windows(2).all(|pair| pair[1].since(pair[0]) >= timeout_ms * MILLISECOND));

@@ -55,8 +55,8 @@ fn search(setup: &Setup, rules: &Rules, change: impl FnOnce(&mut Exploration)) -
     exploration.timers = if rules.nodes() == 3 || bounds(rules.seed).crashes > 0 { 1 } else { 2 };
     exploration.supervisor = Some(SupervisorRef(recorder.clone()));
     change(&mut exploration);
-    let settings: Settings = setup.settings().clone().with_exploration(Some(exploration));
-    let result = explore::<RandomActor>(&setup.clone().with_settings(settings), rules, rules.operations(), &bounds(rules.seed));
+    let settings = Settings { exploration: Some(exploration), ..setup.settings.clone() };
+    let result = explore::<RandomActor>(&Setup { settings, ..setup.clone() }, rules, rules.operations(), &bounds(rules.seed));
     let (coverage, paths) = std::mem::take(&mut *recorder.0.lock().unwrap());
     Searched { result, coverage, paths }
 }

@@ -1,7 +1,7 @@
 //! An actor whose reactions are a hash of a seed, its state and the event. Each node can act only a few times.
 
 use quorate_engine::random::mix;
-use quorate_engine::setup::{DiskGroup, PlannedOperation, Settings, Setup};
+use quorate_engine::setup::{DiskGroup, PlannedOperation, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 
@@ -30,7 +30,8 @@ impl Rules {
         setup.network.client_latency = (self.seed % 7 < 2).then(|| latency.clone().into());
         let sync = (self.seed % 7 != 3).then(|| latency.into());
         setup.disks = vec![DiskGroup { nodes: NodeSet::range(0, self.nodes()), sync, capacity_bytes: None }];
-        setup.with_settings(Settings::default().with_ordered_links(self.has_ordered_links()))
+        setup.settings.ordered_links = self.has_ordered_links();
+        setup
     }
 
     pub(crate) fn operations(&self) -> Vec<PlannedOperation<()>> {

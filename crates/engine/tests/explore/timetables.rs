@@ -9,11 +9,11 @@ use quorate_engine::simulate::Run;
 
 pub(crate) fn simulate_path(rules: &Rules, timetable: &Timetable) -> Run<RandomActor> {
     let Timetable { end, faults, script, late_timers, planned_starts, .. } = timetable.clone();
-    let setup = Setup { duration: end.0, faults, script: script.into(), ..rules.setup() };
-    let settings = setup.settings().clone().with_late_timers(late_timers);
+    let mut setup = Setup { duration: end.0, faults, script: script.into(), ..rules.setup() };
+    setup.settings.late_timers = late_timers;
     let retime = |operation| PlannedOperation { at: planned_starts.first().copied().unwrap_or(end), ..operation };
     let operations: Vec<_> = rules.operations().into_iter().map(retime).collect();
-    erased::simulate::<RandomActor>(&setup.with_settings(settings), rules, operations.into()).unwrap()
+    erased::simulate::<RandomActor>(&setup, rules, operations.into()).unwrap()
 }
 
 #[test]

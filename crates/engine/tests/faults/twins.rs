@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const PERIOD_MS: u64 = 1_000;
 
 fn twins_from(at_ms: u64, nodes: NodeSet) -> ScheduledFault {
-    fault_at(at_ms, Fault::Byzantine(nodes, Behaviour::twins(PERIOD_MS * MILLISECOND)))
+    fault_at(at_ms, Fault::Byzantine(nodes, Behaviour::Twins(PERIOD_MS * MILLISECOND)))
 }
 
 /// Traces a run, and checks that a replay, the untraced run and the shared engine agree with it.

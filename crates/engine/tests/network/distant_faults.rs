@@ -36,7 +36,7 @@ fn losing_step(from: u32, to: u32) -> Setup {
     let (from, to) = (single_node(from), single_node(to));
     let choice = MessageChoice { kind: None, from, to, until: Time::NEVER, count: None, nth: None };
     let mut setup = line();
-    NamedStep::set(setup.settings_mut(), vec![NamedStep { at: Time::ZERO, action: StepAction::Lose(choice) }]);
+    setup.settings.steps = vec![NamedStep { at: Time::ZERO, action: StepAction::Lose(choice) }];
     setup
 }
 

@@ -16,7 +16,8 @@ fn limited_setups() -> [Setup; 3] {
     let (mut egress, mut link) = (cluster_setup(3, 10), cluster_setup(3, 10));
     egress.hosts = vec![HostGroup { egress: Some(RATE), ..HostGroup::plain(single_node(0)) }];
     link.network.links[0].bandwidth = Some(RATE);
-    [egress, link.clone().with_settings(Settings::default().with_ordered_links(true)), link]
+    let settings = Settings { ordered_links: true, ..Settings::default() };
+    [egress, Setup { settings, ..link.clone() }, link]
 }
 
 #[test]

@@ -42,6 +42,7 @@ use quorate::options::{Field, OptionError, OptionRules};
 use quorate::prelude::*;
 use quorate::reclaim_space::declare_reclaim_space;
 use quorate::registry::{Job, Variant as PlantedVariant};
+use quorate_engine::setup::Setup;
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
 
@@ -185,7 +186,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
         FaultModel::CRASH_RECOVERY.with_byzantine(options.faulty_max())
     }
 
-    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, _: &Setup) -> LeaderQuorum {
         LeaderQuorum::Nodes(options.quorum())
     }
 

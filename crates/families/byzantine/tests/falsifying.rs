@@ -8,7 +8,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::TraceSelection;
-use quorate_engine::{RunDescription, SharedContent, erased};
+use quorate_engine::{SharedContent, erased};
 use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, write_at};
 use quorate_testkit::seeds::assert_fails;
@@ -106,15 +106,15 @@ impl Actor for Node {
 }
 
 fn liar(probability: f64) -> Fault {
-    Fault::Byzantine(single_node(0), Behaviour::falsifying(Probability::from_f64(probability).expect("a valid probability")))
+    Fault::Byzantine(single_node(0), Behaviour::Falsifying(Probability::from_f64(probability).expect("a valid probability")))
 }
 
 /// What node 0 sends while it falsifies every message, and the descriptions of its lies.
 fn tell_lies(is_bold: bool) -> (Vec<Received>, BTreeSet<String>) {
     let plain = Setup::plain(1, 3, effort(4, 20) * SECOND, Distribution::Constant { ns: MILLISECOND });
-    let mut description = RunDescription::from(&Setup { faults: vec![fault_at(0, liar(1.0))], ..plain });
-    description.has_bold_lies = is_bold;
-    let job = erased::ErasedJob::new::<Node>(description, &(), Vec::new().into());
+    let mut setup = Setup { faults: vec![fault_at(0, liar(1.0))], ..plain };
+    setup.settings.has_bold_lies = is_bold;
+    let job = erased::ErasedJob::new::<Node>(setup, &(), Vec::new().into());
     let (run, trace) = job.trace::<Node>(TraceSelection::default(), &|_| Vec::new()).unwrap();
     let lies = trace.events.iter().filter_map(|event| trace.lie(event)).map(String::from).collect();
     (run.facts.into_iter().map(|(.., fact)| fact).collect(), lies)

@@ -4,7 +4,6 @@
 use crate::{AbortReason, CommitActor, Committed, Decision, Fact, Reads, RetryOptions, TimerId, TimerQueue, Transaction, TxId};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
-use quorate_engine::internal::note_declined_update;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ClientTable {
@@ -97,7 +96,7 @@ impl ClientTable {
             }
             Decision::Abort(reason) => {
                 if reason == Some(AbortReason::InsufficientFunds) {
-                    note_declined_update(ctx);
+                    ctx.note_declined_update();
                 }
                 self.pending_operations.remove(&tx.operation);
                 ctx.refuse(tx.operation);

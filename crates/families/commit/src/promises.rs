@@ -50,7 +50,7 @@ fn is_synchronous(scope: &Scope<'_>) -> bool {
         .links
         .iter()
         .all(|link| link.loss == Probability::never() && link.bursts.is_none() && link.corruption.is_none());
-    let has_triggered_faults = setup.settings().nemesis.as_ref().is_some_and(|nemesis| !nemesis.kinds.is_empty());
+    let has_triggered_faults = setup.settings.nemesis.as_ref().is_some_and(|nemesis| !nemesis.kinds.is_empty());
     is_reliable
         && !has_triggered_faults
         && !has_fault(scope, |fault| !matches!(fault, Fault::Crash(..) | Fault::Restart(_)))

@@ -3,7 +3,6 @@
 use crate::{CommitActor, Fact, TxId};
 use quorate::prelude::*;
 use quorate_engine::Time;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::headlines::Headlines;
@@ -59,7 +58,7 @@ fn catch_up_end(repair: Time, due: &[&Lag], headlines: &Headlines) -> Option<Tim
 }
 
 pub(super) fn add_waits<A: CommitActor>(run: &RunView<'_, A>, outcome: &mut Outcome, is_committed: impl Fn(&TxId) -> bool) {
-    let Some(headlines) = outcome.additions().headlines.as_deref() else { return };
+    let Some(headlines) = outcome.headlines.as_deref() else { return };
     let operation_of = |lag: &Lag| {
         let (request, _) = run.client_calls.get(lag.tx.operation.index())?;
         let is_update = request.0.iter().any(|access| access.is_write());
@@ -77,5 +76,5 @@ pub(super) fn add_waits<A: CommitActor>(run: &RunView<'_, A>, outcome: &mut Outc
         let open = lags.iter().filter(|lag| lag.period.from <= repair && repair < lag.period.until);
         waits.catch_up.add_wait(repair, catch_up_end(repair, &Vec::from_iter(open.filter(is_acknowledged)), headlines));
     }
-    outcome.additions_mut().headlines.iter_mut().for_each(|headlines| headlines.waits = Some(std::mem::take(&mut waits)));
+    outcome.headlines.iter_mut().for_each(|headlines| headlines.waits = Some(std::mem::take(&mut waits)));
 }

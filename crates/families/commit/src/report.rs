@@ -17,7 +17,6 @@ use quorate::options::OptionValue;
 use quorate::prelude::*;
 use quorate::registry::Nature;
 use quorate_check::wording::join_with_and;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::outcome::StopReason;
 use quorate_engine::outcome::{OperationStatus, Outcome};
@@ -188,7 +187,7 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     // A blocked participant goes on asking, and a coordinator goes on retrying, even if the client has given up.
     let is_open = |timeline: &Timeline| timeline.is_committed.is_none();
     let is_retrying = report.outcome.stopped != StopReason::Quiet && costs.transactions.values().any(is_open);
-    if let Some(headlines) = &mut report.outcome.additions_mut().headlines {
+    if let Some(headlines) = &mut report.outcome.headlines {
         headlines.is_busy_at_end |= is_retrying || !undecided.is_empty();
     }
     let is_committed = |tx: &TxId| costs.transactions.get(tx).is_some_and(|timeline| timeline.is_committed == Some(true));
@@ -216,8 +215,8 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     });
     report.add_metrics(metrics);
     report_ending(run, report, || describe_decisions(&costs));
-    report.outcome.additions_mut().doubts = costs.notable_doubts;
-    report.outcome.additions_mut().implied_roles = implied_roles(common.participant_count, A::deciders(run.options));
+    report.outcome.doubts = costs.notable_doubts;
+    report.outcome.implied_roles = implied_roles(common.participant_count, A::deciders(run.options));
 }
 
 /// A transaction counts once, however many attempts it took.
@@ -326,7 +325,7 @@ const UNDECIDED_LISTED_MAX: usize = 20;
 /// Whether AC4 would apply to the scenario if it had no faults.
 fn is_calm_without_faults<A: BuiltIn>(run: &RunView<'_, A>) -> bool {
     let mut setup = Setup { faults: Vec::new(), ..run.job.setup.clone() };
-    setup.settings_mut().nemesis = None;
+    setup.settings.nemesis = None;
     CommitDeclaration::<A>::options(&Job { setup: &setup, ..*run.job }).is_ok_and(|options| A::common(&options).is_failure_free)
 }
 

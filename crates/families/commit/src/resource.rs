@@ -4,7 +4,6 @@
 use crate::{AbortReason, Access, CommitActor, CommonOptions, Fact, LockOutcome, LockPolicy, Store, TxId, Value};
 use quorate::prelude::*;
 use quorate_engine::collections::Entry;
-use quorate_engine::internal::initial_state;
 use quorate_engine::{NodeId, NodeSet};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -50,7 +49,7 @@ impl ResourceManager {
 
     /// Reports the outcomes recovered from the log to the monitor, which checks that no decision has changed.
     pub fn report_recovered<A: CommitActor>(&self, ctx: &mut Context<'_, A>) {
-        if ctx.node() == NodeId(0) && initial_state(ctx).is_some() {
+        if ctx.node() == NodeId(0) && ctx.initial_state().is_some() {
             let common = A::common(ctx.options());
             let participants = NodeSet::from_ranges([(0, common.participant_count)]);
             ctx.fact(Fact::Began { tx: crate::initial::transaction(common), participants });

@@ -130,7 +130,7 @@ impl TimerQueue {
 
 fn report_backoff<A: Actor>(ctx: &mut Context<'_, A>, timer: TimerId, count: usize) {
     if let TimerId::Retry(operation) = timer {
-        ctx.report_backlog("backoff", (ctx.node(), ctx.restarts(), operation), count);
+        ctx.report_backoff("backoff", (ctx.node(), ctx.restarts(), operation), count);
     }
 }
 

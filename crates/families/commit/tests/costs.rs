@@ -1,7 +1,6 @@
 //! Tests the closed forms, the options that keep a run near them, and when checks of cost are judged.
 
 use crate::SUITE;
-use quorate_engine::additions::HasAdditions;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::{RunResults, VerdictStatus};
 use quorate_testkit::sample;
@@ -30,7 +29,7 @@ fn share_of_closed_form(protocol: &str, nodes: u32, latency: &str, gap_ms: u32) 
     );
     let plan = parse(&SUITE, &text);
     let outcome = run_seed(&plan, 1, Verify::IfExpected).expect("the scenario is valid").outcome;
-    let form = outcome.additions().closed_form.as_ref().expect("each protocol has a closed form");
+    let form = outcome.closed_form.as_ref().expect("each protocol has a closed form");
     outcome.ledger.between_replicas().sent as f64 / (form.messages_per_unit * form.units as f64)
 }
 

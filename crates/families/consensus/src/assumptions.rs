@@ -2,7 +2,6 @@
 
 use quorate::assumptions::planned_drift_ppb_max;
 use quorate::options::conditions::{Condition, Scope, custom};
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::Fault;
 use quorate_engine::topology::Topology;
 
@@ -13,7 +12,7 @@ const USUAL_QUANTILE_IF_ORDERED: f64 = 0.999;
 
 /// The time of so many round trips and forced writes, if each step takes as long as it usually may and no fault delays it.
 pub fn usual_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
-    let settings = scope.job.setup.settings();
+    let settings = &scope.job.setup.settings;
     let is_ordered = settings.ordered_links || settings.ordered_classes.values().any(|is_ordered| *is_ordered);
     time_at(scope, if is_ordered { USUAL_QUANTILE_IF_ORDERED } else { USUAL_QUANTILE }, round_trips, forced_writes)
 }
@@ -32,9 +31,9 @@ fn time_at(scope: &Scope<'_>, quantile: f64, round_trips: u32, forced_writes: u3
     });
     let hops = if setup.network.topology == Topology::Mesh { 1 } else { setup.nodes.max(2) - 1 };
     let services = setup.hosts.iter().filter_map(|hosts| Some(hosts.service.as_ref()?.distribution().quantile(quantile)));
-    let kind_delays = setup.settings().delays_by_kind.values().map(|delay| delay.distribution().quantile(quantile));
+    let kind_delays = setup.settings.delays_by_kind.values().map(|delay| delay.distribution().quantile(quantile));
     let link_delay = link_delays.fold(0.0, f64::max) + kind_delays.fold(0.0, f64::max);
-    let sends = Bottlenecks::of(setup.settings()).hosts.iter().filter_map(|hosts| hosts.send.as_ref());
+    let sends = setup.hosts.iter().filter_map(|hosts| hosts.send.as_ref());
     let send = sends.map(|send| send.distribution().quantile(quantile)).fold(0.0, f64::max);
     let round_trip = 2.0 * (f64::from(hops) * link_delay + services.fold(0.0, f64::max)) + f64::from(setup.nodes) * send;
     let syncs = setup.disks.iter().filter_map(|disks| Some(disks.sync.as_ref()?.distribution().quantile(quantile)));
@@ -72,6 +71,6 @@ pub(crate) fn unlimited_queues() -> Condition {
         let setup = scope.job.setup;
         let of_links = setup.network.links.iter().filter_map(|link| link.bandwidth);
         of_links.chain(setup.hosts.iter().filter_map(|hosts| hosts.egress)).all(|bandwidth| bandwidth.queue_bytes.is_none())
-            && !Bottlenecks::of(scope.job.setup.settings()).may_block_long_messages()
+            && !scope.job.setup.may_block_long_messages()
     })
 }

@@ -2,7 +2,6 @@
 //! another election for a few timeouts, so that the campaign survives lost messages and round trips that exceed a timeout. If the
 //! chosen server is down or cut off, the usual elections follow.
 
-use quorate_engine::internal::initial_state;
 use quorate_engine::{Actor, Context};
 
 /// The number of election timeouts for which servers wait for the chosen server to win.
@@ -17,7 +16,7 @@ impl FirstElection {
     /// The state of a server that starts. Only a server that has never run before takes part in the first election.
     pub(crate) fn at_start<A: Actor>(ctx: &Context<'_, A>, records: &[A::Record]) -> FirstElection {
         let is_placed =
-            ctx.first_leader().is_some() && ctx.restarts() == 0 && (records.is_empty() || initial_state(ctx).is_some());
+            ctx.first_leader().is_some() && ctx.restarts() == 0 && (records.is_empty() || ctx.initial_state().is_some());
         FirstElection { timeouts_left: if is_placed { TIMEOUTS_WAITED } else { 0 } }
     }
 

@@ -19,7 +19,7 @@ fn run(node_count: u32, mut faults: Vec<ScheduledFault>, workload: &[ScheduledOp
 }
 
 fn commits(report: &Report) -> [u64; 4] {
-    let count = |name| report.outcome.fact_counts().iter().find(|(kind, _)| *kind == name).map_or(0, |(_, count)| *count);
+    let count = |name| report.outcome.fact_counts.iter().find(|(kind, _)| *kind == name).map_or(0, |(_, count)| *count);
     ["fast-commit", "slow-commit", "recovered", "aborted"].map(count)
 }
 

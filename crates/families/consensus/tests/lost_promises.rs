@@ -55,12 +55,11 @@ fn raft_may_confirm_a_read_with_fewer_than_voters_min_while_it_replaces_a_disk()
     let mut faults =
         vec![fault_at(1_000, Fault::Wipe(single_node(3))), fault_at(1_000, Fault::SlowDisk(single_node(0), 100_000))];
     faults.extend([crash_at(1_000, 2), crash_at(1_000, 3), restart_at(1_001, 3), crash_at(1_050, 3)]);
-    let setup = setup_with_faults(4, faults);
-    let settings = setup.settings().clone().with_first_leader(Some(NodeId(0)));
+    let mut setup = setup_with_faults(4, faults);
+    setup.settings.first_leader = Some(NodeId(0));
     let options = [("voters-min", OptionValue::Integer(4)), ("membership", OptionValue::Choice("single-server"))];
     let replace = operation_at(1_010, 0, ClientOperation::Administer(AdminCommand::AddMembers(single_node(3))));
-    let report =
-        SUITE.run_protocol("raft", &options, &setup.with_settings(settings), &[replace, read_at(1_060, ToNode(0), Key(0))]);
+    let report = SUITE.run_protocol("raft", &options, &setup, &[replace, read_at(1_060, ToNode(0), Key(0))]);
     assert_eq!(statuses(&report)[1], OperationStatus::Ok);
     assert_eq!(verdict(&report, "leader-actions"), "ok: ");
 }

@@ -26,8 +26,7 @@ fn successes(protocol: &str, options: &Overrides, faults: Vec<ScheduledFault>, w
     let mut setup = FaultFree { seed: 1, node_count: NODES, duration_sec: 3, latency_ms: 1 }.setup();
     setup = with_disks(setup, Distribution::Constant { ns: MILLISECOND });
     setup.faults = faults;
-    let settings = setup.settings().clone().with_first_leader(Some(NodeId(0)));
-    let setup = if protocol == "multi-paxos" { setup.with_settings(settings) } else { setup };
+    setup.settings.first_leader = (protocol == "multi-paxos").then_some(NodeId(0));
     let operation = |(key, &(at_ms, is_write))| if is_write { write_at } else { read_at }(at_ms, ToNode(0), Key(key));
     let report = SUITE.run_protocol(protocol, options, &setup, &(0..).zip(workload).map(operation).collect::<Vec<_>>());
     for check in report.checks.iter().filter(|check| check.name != "converges") {

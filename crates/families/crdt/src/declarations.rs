@@ -22,7 +22,6 @@ use quorate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Proto
 use quorate::run::CONVERGES;
 use quorate::run::RunView;
 use quorate_engine::state::State;
-use quorate_engine::state::initial::Initial;
 use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 
@@ -104,7 +103,7 @@ impl CrdtDeclaration for GCounter {
     }
 
     fn check_initial(job: &Job<'_>) -> Result<(), OptionError> {
-        let Some(initial) = Initial::of(job.setup.settings()) else { return Ok(()) };
+        let Some(initial) = &job.setup.settings.initial else { return Ok(()) };
         let has_decreased =
             |state: &State| !state.get("decrements").is_empty() || state.get("value").integer().is_ok_and(|value: i64| value < 0);
         if initial.by_node.values().chain([&initial.common]).any(has_decreased) {

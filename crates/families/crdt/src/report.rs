@@ -41,7 +41,7 @@ pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Re
         .judge(SPECIFICATION_CHECK, unless_measuring(run.job, || judge::check_specification(run, &text_checker).into_finding()));
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
     report.judge(DURABILITY_CHECK, verdict);
-    let value_size = run.job.setup.settings().value_size;
+    let value_size = run.job.setup.settings.value_size;
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| value_size.wire_len(&replica.state)).collect();
     report.metrics.extend(measure(run, report, &state_sizes, lost_with_disks_count));
     add_type_specific_results(run, &text_checker, report);

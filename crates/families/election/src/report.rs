@@ -52,7 +52,7 @@ pub(super) enum UniqueLeader {
 pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: &Guarantees, report: &mut Report) {
     let outcome = &report.outcome;
     let mut timeline = Timeline::new(&timeline::merge_events(facts, outcome.faults()), job.setup.nodes, outcome.end());
-    timeline.add_answers(outcome.ledger.contested_answers());
+    timeline.add_answers(&outcome.contested_answers);
     if !matches!(guarantees.unique_leader, UniqueLeader::PerEpoch) {
         report.judge(ONE_LEADER, check_one_leader(job, &report.outcome, &timeline, guarantees));
     }
@@ -67,7 +67,7 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
 fn check_one_leader(job: &Job<'_>, outcome: &Outcome, timeline: &Timeline, guarantees: &Guarantees) -> Finding {
     let Some(first_overlap) = timeline.overlaps.first() else { return Finding::default() };
     let Overlap { leaders, from, until } = first_overlap;
-    let evidence = match outcome.ledger.contested_answers().iter().find(|answer| answer.at == *from && *until == *from + 1) {
+    let evidence = match outcome.contested_answers.iter().find(|answer| answer.at == *from && *until == *from + 1) {
         Some(answer) => format!("{} answered a client as leader at {from}, while {} led", answer.leader, answer.rival),
         None => format!("{} led together from {from} to {until}", format_nodes(leaders)),
     };

@@ -147,7 +147,7 @@ fn finality_needs_more_than_two_thirds_of_the_stake() {
 #[test]
 fn conflicting_final_blocks_convict_and_slash_the_liar() {
     let cut = |from, to| fault_at(0, Fault::Partition(from, Partition::OneWay(single_node(from), single_node(to))));
-    let twins = fault_at(0, Fault::Byzantine(single_node(2), Behaviour::twins(3_600 * SECOND)));
+    let twins = fault_at(0, Fault::Byzantine(single_node(2), Behaviour::Twins(3_600 * SECOND)));
     let faults = vec![twins, cut(0, 1), cut(1, 0), fault_at(400_000, Fault::Heal(0)), fault_at(400_000, Fault::Heal(1))];
     let settings = with_stakes(&[3, 3, 4], &[integer("slots-per-epoch", 3), DIRECT]);
     let reports = (0..30).map(|seed| run("proof-of-stake", &settings, &Setup { seed, faults: faults.clone(), ..setup(3, 900) }));

@@ -314,7 +314,7 @@ fn copies_of_a_scenario_keep_its_tables() {
         let shown = with_defaults(&plan, &Source { name: "test".to_string(), bytes: text.as_bytes() }, &[]).unwrap();
         for copy in [plan.to_json().to_string(), plan_to_toml(&plan), shown] {
             let copy = load(&copy, "").unwrap();
-            assert_eq!(copy.links.settings().contacts, plan.links.settings().contacts);
+            assert_eq!(copy.settings.contacts, plan.settings.contacts);
             assert_eq!((&copy.options, &copy.drawn, copy.nodes), (&plan.options, &plan.drawn, plan.nodes));
         }
     }

@@ -49,7 +49,7 @@ pub(super) fn declare_redlock(rules: &mut OptionRules) {
 /// The faults of a nemesis's preset are not drawn yet.
 fn has_steady_clocks(scope: &Scope<'_>) -> bool {
     let setup = scope.job.setup;
-    let preset = setup.settings().nemesis.as_ref().and_then(|nemesis| nemesis.preset.as_ref());
+    let preset = setup.settings.nemesis.as_ref().and_then(|nemesis| nemesis.preset.as_ref());
     preset.is_none_or(|preset| preset.without.contains(&FaultClass::ClockJumps))
         && setup.clocks.iter().all(|clocks| clocks.jumps.is_none())
         && !has_fault(scope, |fault| matches!(fault, Fault::ClockJump(..)))

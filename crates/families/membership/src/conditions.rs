@@ -3,7 +3,6 @@
 use quorate::judge::{byzantine_node, overdue};
 use quorate::liveness::{baseline_loss, is_hindered_until_end, unless_delayed};
 use quorate::prelude::*;
-use quorate_engine::bottlenecks::Bottlenecks;
 pub(crate) use quorate_engine::fault::timeline::Period;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Periods};
 use quorate_engine::outcome::Outcome;
@@ -93,10 +92,10 @@ impl Conditions {
 
 fn delay_max(setup: &Setup, outcome: &Outcome) -> Nanos {
     // The outcome knows neither the waits in outboxes nor the times for bytes.
-    if Bottlenecks::of(setup.settings()).hosts.iter().any(|hosts| hosts.has_processor_time()) {
+    if setup.hosts.iter().any(|hosts| hosts.has_transfer_time()) {
         return outcome.ended.0;
     }
-    let by_kind = setup.settings().services_by_kind.iter().map(|kind| &kind.service);
+    let by_kind = setup.hosts.iter().flat_map(|hosts| &hosts.services_by_kind).map(|kind| &kind.service);
     let services = setup.hosts.iter().map(|hosts| &hosts.service).chain(by_kind).flatten();
     let service = services.map(|service| (SERVICE_MEANS_MAX * service.distribution().mean()) as Nanos).max().unwrap_or(0);
     let waits = outcome.host_waits.longest + outcome.link_waits.longest + service.min(outcome.ended.0);

@@ -2,8 +2,6 @@
 
 use quorate_effort::sample;
 use quorate_engine::MessagePurpose;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::retries::retries;
 use quorate_harness::registry::Registry;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::{RunResults, VerdictStatus};
@@ -38,12 +36,12 @@ fn plan(changes: &[&str]) -> Plan {
 
 fn costs(changes: &[&str]) -> Costs {
     let outcome = run_seed(&plan(changes), 1, Verify::IfExpected).unwrap().outcome;
-    let form = outcome.additions().closed_form.as_ref().unwrap();
+    let form = outcome.closed_form.as_ref().unwrap();
     let counted = outcome.ledger.by_kind().filter(|(kind, _)| {
         !matches!(kind.role, MessagePurpose::Heartbeat | MessagePurpose::Client) && !form.idle_kinds.contains(&kind.name)
     });
     let sent: u64 = counted.map(|(_, counts)| counts.sent).sum();
-    Costs { ratio: sent as f64 / (form.messages_per_unit * form.units as f64), retries: retries(&outcome.ledger).total().sent() }
+    Costs { ratio: sent as f64 / (form.messages_per_unit * form.units as f64), retries: outcome.retries.total().sent() }
 }
 
 #[test]

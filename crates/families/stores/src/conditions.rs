@@ -3,7 +3,6 @@
 use crate::regions::find_regions;
 use quorate::options::conditions::{Condition, Scope, custom};
 use quorate::prelude::*;
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::workload::OperationMix;
 
 pub(crate) fn several_nodes() -> Condition {
@@ -44,6 +43,6 @@ pub(crate) fn clients_outwait_fetches() -> Condition {
 pub(crate) fn links_carry_long_messages() -> Condition {
     custom("links without a limit on their queue, since a repair is one message of any length", |scope| {
         scope.job.setup.network.links.iter().all(|link| link.bandwidth.is_none_or(|bandwidth| bandwidth.queue_bytes.is_none()))
-            && !Bottlenecks::of(scope.job.setup.settings()).may_block_long_messages()
+            && !scope.job.setup.may_block_long_messages()
     })
 }

@@ -134,7 +134,7 @@ fn a_purge_is_no_new_disagreement() {
         let plan = example("-tombstones", &format!("duration=3s expect={{}} workload.reads=[] {changes}"));
         let report = run(&plan, 1);
         assert_eq!(
-            report.outcome.fact_counts().iter().any(|(kind, count)| *kind == "purged" && *count > 0),
+            report.outcome.fact_counts.iter().any(|(kind, count)| *kind == "purged" && *count > 0),
             changes.contains("gc-grace")
         );
         report.metric("convergence.time")

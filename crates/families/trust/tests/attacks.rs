@@ -109,7 +109,7 @@ fn a_key_is_recovered_from_exactly_the_sets_of_k_holders() {
 
 #[test]
 fn keys_that_a_twin_deals_end_no_run() {
-    let twins = fault_at(0, Fault::Byzantine(single_node(0), Behaviour::twins(500_000_000)));
+    let twins = fault_at(0, Fault::Byzantine(single_node(0), Behaviour::Twins(500_000_000)));
     let options = [("threshold", Integer(1)), ("attackers", Integer(1))];
     assert_no_violation(&run("secret-sharing", &options, 4, vec![twins], &writes(&[0; 12])));
 }

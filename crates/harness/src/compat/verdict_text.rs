@@ -4,7 +4,6 @@
 use crate::judge::verdict::{IntoFinding, WORDING, Wording, states};
 use crate::registry::Check;
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
 use std::borrow::Cow;
@@ -25,7 +24,7 @@ const CLIENTS_KEY: &str = "workload.clients";
 
 /// The finding behind a check. If a protocol has written the check itself, its words decide.
 pub fn finding_of(check: &Check, outcome: &Outcome) -> Finding {
-    finding_behind(check.name, &check.verdict, outcome.findings()).into_owned()
+    finding_behind(check.name, &check.verdict, &outcome.findings).into_owned()
 }
 
 /// The known finding that the verdict states, or else the one that its words describe.
@@ -68,7 +67,7 @@ fn read(check: &'static str, verdict: &Verdict) -> Finding {
     let mut finding = Finding::violated(evidence).because(status, reason);
     finding.check = check;
     finding.cases = (status == Status::NothingSeen).then_some(0);
-    finding.additions_mut().needs_quiet_clients = status == Status::TooShort && reason.contains(CLIENTS_KEY);
+    finding.needs_quiet_clients = status == Status::TooShort && reason.contains(CLIENTS_KEY);
     finding
 }
 

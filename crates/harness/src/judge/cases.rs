@@ -38,7 +38,7 @@ impl Cases {
             let operations = outcome.operations.iter().zip(accesses);
             operations.filter(|(operation, access)| operation.status == OperationStatus::Ok && *access == wanted).count() as u64
         };
-        let facts = outcome.fact_counts().iter();
+        let facts = outcome.fact_counts.iter();
         match self {
             Cases::Requests => {
                 let started = outcome.operations.iter().filter(|operation| operation.invoked().is_some());

@@ -2,7 +2,6 @@
 
 use super::IntoFinding;
 use quorate_check::eventual;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::finding::{Finding, Status};
@@ -63,7 +62,7 @@ pub(crate) fn check_convergence(final_states: &FinalStates<'_>, outcome: &Outcom
             finding.operations = missing.map(|update| update.operation).take(NAMED_MAX).collect();
             let differing = replicas.iter().filter(|replica| replica.digest != replicas[0].digest);
             finding.nodes = differing.map(|replica| NodeId(replica.replica)).take(NAMED_MAX).collect();
-            finding.additions_mut().final_states = replicas.iter().map(|it| (NodeId(it.replica), it.digest)).collect();
+            finding.final_states = replicas.iter().map(|it| (NodeId(it.replica), it.digest)).collect();
             let is_only_flaw = is_taken_away && finding.nodes.is_empty();
             finding = finding.stalled_unless(is_only_flaw.then_some("a node left with the only copy of an update"));
         }

@@ -4,11 +4,10 @@ use super::{Finding, LockInterval, TOTAL_ORDER_CHECKS, total_order_findings};
 use crate::machine::Object;
 use crate::registry::{CheckInfo, Job};
 use quorate_check::history::History;
-use quorate_engine::internal::only_measures;
 
 /// What each check finds instead of its result; `None` if the job is judged.
 pub fn unjudged(job: &Job<'_>) -> Option<Finding> {
-    only_measures(job.setup).then(|| Finding::nothing_seen("the run only measures (judge-histories = false)"))
+    job.setup.settings.only_measures.then(|| Finding::nothing_seen("the run only measures (judge-histories = false)"))
 }
 
 pub fn unless_measuring(job: &Job<'_>, judge: impl FnOnce() -> Finding) -> Finding {

@@ -2,7 +2,6 @@
 
 use super::{IntoFinding, finding_of, verdict_of};
 use crate::registry::{Check, CheckInfo, Report};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -36,7 +35,7 @@ impl Report {
 
     /// States how many messages the work of this run should have taken.
     pub fn set_closed_form(&mut self, closed_form: ClosedForm) {
-        self.outcome.additions_mut().closed_form = Some(closed_form);
+        self.outcome.closed_form = Some(closed_form);
     }
 
     /// Adds the results of several checks.
@@ -88,7 +87,7 @@ impl Report {
             }
             findings.push(finding);
         }
-        self.outcome.additions_mut().findings = findings;
+        self.outcome.findings = findings;
     }
 
     fn store(&mut self, mut finding: Finding) {
@@ -98,7 +97,7 @@ impl Report {
             Some(listed) => *listed = check,
             None => self.checks.push(check),
         }
-        let findings = &mut self.outcome.additions_mut().findings;
+        let findings = &mut self.outcome.findings;
         findings.retain(|other| other.check != finding.check);
         findings.push(finding);
     }

@@ -10,7 +10,6 @@ use super::{Cases, CasesOfChecks, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION
 use super::{SESSION_GUARANTEES, STRICT_SERIALIZABLE};
 use crate::registry::{CheckInfo, Job, Report};
 use quorate_engine::actions::DURABLE_PROMISES;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Period};
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
@@ -80,7 +79,7 @@ fn require_cases(finding: Finding, kind: Option<Cases>, outcome: &Outcome) -> Fi
     match (finding.cases, kind) {
         (Some(0), Some(kind)) => kind.nothing_seen(),
         (Some(0), None) => Finding::nothing_seen("the run has no case for this check"),
-        _ if is_idle() && outcome.fact_counts().iter().all(|(_, count)| *count == 0) => {
+        _ if is_idle() && outcome.fact_counts.iter().all(|(_, count)| *count == 0) => {
             Finding::nothing_seen("nothing happened in the run")
         }
         // Nodes start before a fault at time 0, and what they state or send then looks like a case.
@@ -101,6 +100,6 @@ fn excuse_if_obstructed(mut finding: Finding, outcome: &Outcome, tolerates_liars
     let faults = outcome.faults();
     let obstacle = faults.obstacle();
     let liar = faults.obstacle_among(&[Impairment::Byzantine]).filter(|_| !tolerates_liars);
-    finding.additions_mut().is_obstructed = obstacle.is_some() && liar.is_none();
+    finding.is_obstructed = obstacle.is_some() && liar.is_none();
     finding.unless(obstacle.or(liar))
 }

@@ -9,7 +9,6 @@ use crate::options::{Field, OptionError, Options, Values};
 use crate::registry::{ClientOperation, Job};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::internal::report_sighting;
 use quorate_engine::{Actor, Context, Message, MessageKind, Nanos, NodeId, OpId, SingleTimer, Sink, UpdateId, Wire};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -156,7 +155,7 @@ impl<L: Library> Adapter<L> {
             digest.into_iter().for_each(|digest| ctx.report_digest(digest));
             let values = self.node.iter().flat_map(L::held_updates).filter(|value| self.held.insert(*value));
             let numbers = values.filter_map(|value| u32::try_from(value.checked_sub(1)?).ok());
-            numbers.for_each(|number| report_sighting(ctx, OpId(number), None));
+            numbers.for_each(|number| ctx.report_sighting(OpId(number), None));
         }
     }
 }

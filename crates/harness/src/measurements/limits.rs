@@ -2,7 +2,6 @@
 
 use super::MetricValue;
 use super::measured::{Measured, omitting};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::headlines::Amount;
 use quorate_engine::omissions::{Limit, Omission, ShareKind};
@@ -56,7 +55,7 @@ pub fn per_answer(value: impl MetricValue, outcome: &Outcome) -> Measured {
 
 /// Like [`per_answer`], for a `part` of all traffic, which includes the idle traffic.
 pub fn traffic_per_answer(value: impl MetricValue, outcome: &Outcome, part: fn(Amount) -> u64) -> Measured {
-    let idle_share = outcome.additions().headlines.as_ref().and_then(|headlines| {
+    let idle_share = outcome.headlines.as_ref().and_then(|headlines| {
         let traffic = &headlines.traffic;
         let total = traffic.updates + traffic.reads + traffic.idle;
         Omission::of_share(ShareKind::IdleTraffic, part(traffic.idle), part(total))

@@ -2,7 +2,6 @@
 
 use super::{Measurements, MetricValue, add_measurement};
 use crate::registry::Report;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 
@@ -56,19 +55,19 @@ impl Report {
     /// Adds metrics, and what they leave out.
     pub fn add_metrics(&mut self, metrics: MetricSet) {
         self.metrics.extend(metrics.values);
-        self.outcome.additions_mut().omissions.extend(metrics.omissions);
+        self.outcome.omissions.extend(metrics.omissions);
     }
 }
 
 /// Says what a metric leaves out that the protocol does not compute itself.
 pub fn note_omission(report: &mut Report, metric: &'static str, omissions: impl IntoIterator<Item = Omission>) {
-    report.outcome.additions_mut().omissions.extend(omissions.into_iter().map(|omission| (metric, omission)));
+    report.outcome.omissions.extend(omissions.into_iter().map(|omission| (metric, omission)));
 }
 
 /// The value of `fact_count!`.
 #[doc(hidden)]
 pub fn count_facts(outcome: &Outcome, kind: &str) -> u64 {
-    let counted = outcome.fact_counts().iter().find(|(name, _)| *name == kind);
+    let counted = outcome.fact_counts.iter().find(|(name, _)| *name == kind);
     counted.unwrap_or_else(|| panic!("fact_count! names {kind:?}, which is no kind of fact of the protocol")).1
 }
 

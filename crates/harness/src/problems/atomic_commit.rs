@@ -6,7 +6,6 @@ use super::finished_run::{FinishedRun, FirstTimes, Judgement, judge_each};
 use super::kind::ensure;
 use crate::measurements::ratio;
 use crate::prelude::*;
-use quorate_engine::additions::HasAdditions;
 
 const AGREEMENT: CheckInfo =
     CheckInfo::new("atomic-agreement", "all nodes that decide a transaction reach the same decision (AC1)");
@@ -106,7 +105,7 @@ pub(super) fn judge(run: &FinishedRun<'_>) -> Judgement {
     // AC5 asks for a decision only once all failures are repaired.
     let down = (0..run.outcome.faults().node_count()).map(NodeId).find(|node| run.live.binary_search(node).is_err());
     let mut termination = termination.stalled_unless(down.map(|node| format!("{node} has failed until the end")));
-    termination.additions_mut().is_obstructed = down.is_some();
+    termination.is_obstructed = down.is_some();
     let in_doubt = Waits::of(run.outcome, doubts.iter().map(|doubt| (doubt.since, doubt.until)));
     let undecided_count = of_live().filter(|doubt| doubt.until.is_none()).count();
     (vec![(ANSWERS, answers), (TERMINATION, termination)], measure(&decisions, &in_doubt, undecided_count))

@@ -15,6 +15,7 @@ mod total_order;
 use crate::objects::ObjectWithoutHistory;
 use crate::prelude::*;
 use kind::{ProblemKind, StepLog};
+use quorate_engine::setup::Setup;
 use std::marker::PhantomData;
 
 /// What a client asks for.
@@ -121,7 +122,7 @@ pub struct Judge<P>(StepLog, PhantomData<P>);
 impl<A: Actor<Fact: AsStep>, P: Problem> Monitor<A> for Judge<P> {
     const PROPERTIES: &'static [&'static str] = ProblemKind::of::<P>().monitored();
 
-    fn start(&mut self, run: &quorate_engine::RunDescription) {
+    fn start(&mut self, run: &Setup) {
         self.0 = StepLog::new(run.nodes);
     }
 

@@ -5,7 +5,6 @@ use super::round_trip::{OpenRequest, RoundTrip};
 use crate::options::Field;
 use quorate_engine::actions::costs::{judge_wait, judges_waits};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::note_stretched_wait;
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
 /// The option with which the built-in protocols switch their [`Resends`] on.
@@ -75,7 +74,7 @@ impl<K: Ord + Copy> Peer<K> {
         let now = ctx.monotonic_clock();
         self.round_trip.close(request, now);
         if let Some(wait) = request.notable_stretch(now) {
-            note_stretched_wait(ctx, wait);
+            ctx.note_stretched_wait(wait);
         }
     }
 }

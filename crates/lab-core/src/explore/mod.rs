@@ -18,8 +18,8 @@ use outcomes::FoundValue;
 use plans::Operations;
 use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkSet, CompactSort};
+use quorate_engine::explore::Exploration;
 use quorate_engine::explore::moments::watch_moments;
-use quorate_engine::explore::outcomes::end_paths_at;
 use quorate_engine::explore::{Coverage, Hints, PathStep, SearchStop, SupervisorRef};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::{NodeSet, Time, Violation};
@@ -27,7 +27,7 @@ use quorate_run::run::{ReportDetail, RunFailure, Verify, check_with_protocol, ru
 use quorate_scenario::expect::{Expectation, VerdictStatus};
 use quorate_scenario::launch::run_protocol;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::text::explore::{Bounds, bounds_of};
+use quorate_scenario::text::explore::exploration_of;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use watcher::Watcher;
@@ -62,7 +62,7 @@ pub struct Explored {
     pub unconfirmed: Option<(Violation, Vec<PathStep>)>,
     /// The scenario as it was searched.
     plan: Plan,
-    bounds: Bounds,
+    exploration: Exploration,
     operations: Operations,
     /// All expectations of the scenario, including those that the search has removed.
     expectations: Vec<Expectation>,
@@ -100,7 +100,7 @@ pub struct Counterexample {
 
 /// The number of states after which a search of the scenario gives up.
 pub fn state_limit(plan: &Plan) -> u64 {
-    bounds_of(plan.settings()).0.states
+    exploration_of(&plan.settings).bounds.states
 }
 
 /// Searches a scenario within the bounds of its `[explore]` section.
@@ -116,7 +116,7 @@ pub fn explore(plan: &Plan, request: &ExploreRequest, proceed: Proceed) -> Resul
 pub struct Search {
     original: Plan,
     searched: Plan,
-    bounds: Bounds,
+    exploration: Exploration,
     operations: Operations,
     judge: Arc<Judge>,
     watcher: Option<Arc<Watcher>>,
@@ -127,7 +127,7 @@ impl Search {
     /// Fails if the scenario cannot be searched.
     pub fn new(plan: &Plan, request: &ExploreRequest, proceed: Proceed) -> Result<Search, RunFailure> {
         let plan = &*plan.for_seed(request.seed);
-        let (bounds, mut exploration) = bounds_of(plan.settings());
+        let mut exploration = exploration_of(&plan.settings);
         if !exploration.allows_restarts && !exploration.judges_final_states {
             let message = "a search without restarts finds blocked nodes in final states; remove final-states = false";
             return Err(RunFailure::new("explore.final-states", message));
@@ -137,17 +137,17 @@ impl Search {
         exploration.operations = operations.count_within(exploration.operations);
         let searched = plans::for_search(plan, request.seed, &exploration)?;
         let judge = Arc::new(Judge::new(searched.clone(), exploration.allows_restarts, proceed));
-        Ok(Search { original: plan.clone(), searched, bounds: (bounds, exploration), operations, judge, watcher: None })
+        Ok(Search { original: plan.clone(), searched, exploration, operations, judge, watcher: None })
     }
 
     pub(crate) fn ask(&mut self, question: &OutcomeQuestion) -> Result<(), RunFailure> {
-        if !self.bounds.1.judges_final_states {
+        if !self.exploration.judges_final_states {
             return Err(RunFailure::new(
                 "explore.final-states",
                 "outcomes are read in final states; remove final-states = false",
             ));
         }
-        end_paths_at(&mut self.bounds.1, question.fixation());
+        self.exploration.fixation = question.fixation();
         Arc::get_mut(&mut self.judge).expect("the search has not begun").ask(question);
         Ok(())
     }
@@ -155,8 +155,8 @@ impl Search {
     pub(crate) fn watch(&mut self, question: &MomentQuestion) {
         let watcher = Arc::new(Watcher::new(self.searched.clone(), self.judge.continuation, question.clone()));
         // The runs that continue final states take most of a search's time, and lie beyond its bounds.
-        self.bounds.1.judges_final_states = false;
-        watch_moments(&mut self.bounds.1, watcher.clone());
+        self.exploration.judges_final_states = false;
+        watch_moments(&mut self.exploration, watcher.clone());
         self.watcher = Some(watcher);
     }
 
@@ -174,15 +174,15 @@ impl Search {
     /// Like [`explore`].
     pub fn run(&self) -> Result<Explored, RunFailure> {
         check_with_protocol(&self.original)?;
-        let (plan, (bounds, exploration)) = (&self.searched, &self.bounds);
-        let mut supervised = exploration.clone();
+        let (plan, bounds) = (&self.searched, &self.exploration.bounds);
+        let mut supervised = self.exploration.clone();
         supervised.supervisor = Some(SupervisorRef(self.judge.clone()));
         let mut setup = plan.setup(plan.seed);
         if bounds.crashes > 0 || bounds.losses > 0 {
             // The search injects its own faults. This one tells checks that apply only without faults.
             setup.faults.push(ScheduledFault::new(Time(plan.duration), Fault::Crash(NodeSet::default(), UnsyncedTail::Lost)));
         }
-        setup.settings_mut().exploration = Some(supervised);
+        setup.settings.exploration = Some(supervised);
         let result = run_protocol(plan, || (plan.protocol.explore)(&plan.job(&setup, &plan.options), bounds))?;
         if let Some(panic) = self.judge.findings().panic.take() {
             return Err(panic);
@@ -220,7 +220,7 @@ impl Search {
             counterexample: findings.counterexample,
             unconfirmed: None,
             plan: self.searched.clone(),
-            bounds: self.bounds.clone(),
+            exploration: self.exploration.clone(),
             operations: self.operations,
             expectations: self.original.expectations.clone(),
             judged_checks: findings.judged_checks,
@@ -247,7 +247,7 @@ impl Search {
     /// A path starts its operations at once and fires few timers. This run shows what that hides, even if the protocol does not
     /// declare which checks depend on time.
     fn violations_of_plain_run(&self) -> Result<Vec<(&'static str, String)>, RunFailure> {
-        let plan = plans::for_plain_run(&self.searched, self.bounds.1.operations);
+        let plan = plans::for_plain_run(&self.searched, self.exploration.operations);
         let checks = match run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics) {
             Ok(run) => run.checks,
             Err(failure) if failure.is_panic => return Err(failure),

@@ -3,7 +3,6 @@
 use super::plans::to_operation_entry;
 use crate::outcomes::start::states_at;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
@@ -48,9 +47,9 @@ pub fn starting_at(plan: &Plan, seed: u64, at: Time) -> Result<Plan, RunFailure>
     plan.asks =
         later.map(|operation| OperationEntry { at: Time(operation.at.since(at)), ..to_operation_entry(operation) }).collect();
     (plan.faults, plan.schedule) = (Vec::new(), Schedule::default());
-    plan.settings_mut().first_leader = None;
-    NamedStep::set(plan.settings_mut(), Vec::new());
-    Initial::set(plan.settings_mut(), Some(Initial { by_node, ..Initial::default() }));
+    plan.settings.first_leader = None;
+    plan.settings.steps.clear();
+    plan.settings.initial = Some(Initial { by_node, ..Initial::default() });
 
     let is_faithful = |plan: &Plan| states_at(plan.clone(), seed, Time::ZERO).is_ok_and(|restored| restored == states);
     rebuild(&plan).ok().filter(is_faithful).ok_or_else(|| {

@@ -48,7 +48,7 @@ impl<'a> FoundOutcomes<'a> {
                 "Operations with the same time start in only one order; with network.client-latency, the search reorders them."
                     .to_string(),
             ),
-            _ if question.names_first_leader() && explored.plan.settings().first_leader.is_some() => {
+            _ if question.names_first_leader() && explored.plan.settings.first_leader.is_some() => {
                 Some("The key first-leader makes the other nodes wait; remove it to ask who can win.".to_string())
             }
             _ if !is_any_moment && question.depends_on_path(&explored.plan) => Some(

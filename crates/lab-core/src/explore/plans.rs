@@ -2,7 +2,6 @@
 
 use quorate_engine::explore::{Exploration, Timetable};
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::LoadModel;
@@ -79,11 +78,10 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     for (index, entry) in plan.populations.iter_mut().enumerate() {
         entry.odds = if included.contains(&index) { Probability::always() } else { Probability::never() };
     }
-    let settings = plan.settings_mut();
+    let settings = &mut plan.settings;
     (settings.window, settings.monitoring, settings.exploration) = (None, None, None);
-    settings.search_bounds = None;
     settings.late_timers.clear();
-    NamedStep::set(settings, Vec::new());
+    settings.steps.clear();
     // A path lists its operations, which have neither sizes nor service times.
     for trace in settings.request_traces.values_mut().map(Arc::make_mut) {
         (trace.sizes, trace.service_times, trace.mean_size) = (Vec::new(), Vec::new(), None);
@@ -170,6 +168,6 @@ pub(super) fn for_path(searched: &Plan, timetable: &Timetable, continuation: Con
     plan.populations =
         searched.populations.iter().zip(generated).map(|(entry, sent)| with_listed_operations(&plan, entry, sent)).collect();
     plan.schedule = Schedule { digest: None, script: Arc::new(timetable.script.clone()) };
-    plan.settings_mut().late_timers = timetable.late_timers.clone();
+    plan.settings.late_timers = timetable.late_timers.clone();
     plan
 }

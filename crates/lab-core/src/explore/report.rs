@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 impl Counterexample {
     /// The number of timers that the schedule fires later than they were set to, or holds back until its end.
     pub fn late_timer_count(&self) -> usize {
-        self.plan.settings().late_timers.values().map(|timers| timers.len()).sum()
+        self.plan.settings.late_timers.values().map(|timers| timers.len()).sum()
     }
 }
 
@@ -39,7 +39,7 @@ impl Explored {
     }
 
     pub(super) fn describe_bounds(&self) -> String {
-        let (bounds, exploration) = &self.bounds;
+        let (bounds, exploration) = (&self.exploration.bounds, &self.exploration);
         let [crash, crashes] =
             if exploration.allows_restarts { ["crash", "crashes"] } else { ["lasting crash", "lasting crashes"] };
         let counts = [
@@ -71,7 +71,7 @@ impl Explored {
             _ => Vec::new(),
         };
         gaps.extend(self.missed.iter().map(|(check, _)| {
-            format!("The search misses a violation of {check}, which depends on time that the search does not cover, or on more than its bounds allow; try a higher --timers than {}.", self.bounds.1.timers)
+            format!("The search misses a violation of {check}, which depends on time that the search does not cover, or on more than its bounds allow; try a higher --timers than {}.", self.exploration.timers)
         }));
         let doubt = self.doubt.as_ref().map_or_else(String::new, |doubt| format!(" In the last case, {doubt}."));
         if unconfirmed > 0 {
@@ -98,7 +98,7 @@ impl Explored {
 
     /// The behaviours that the search leaves out by design, and with `of_checks` also what it does not judge.
     pub(super) fn omissions(&self, of_checks: bool) -> Vec<String> {
-        let (plan, exploration) = (&self.plan, &self.bounds.1);
+        let (plan, exploration) = (&self.plan, &self.exploration);
         let timed_disks: u64 = plan.disks.iter().filter(|disks| disks.sync.is_some()).map(|disks| disks.nodes.len()).sum();
         let Operations { planned_count, are_generated } = self.operations;
         let timed = self.timed_checks();
@@ -146,7 +146,8 @@ impl Explored {
 
     /// The details of a search without a counterexample, as (label, text). A row with an empty label continues the last.
     pub fn rows(&self, interruption: &str) -> Vec<(&'static str, String)> {
-        let (coverage, exploration, [monitored, judged, unjudged]) = (&self.coverage, &self.bounds.1, self.checks_by_coverage());
+        let (coverage, exploration, [monitored, judged, unjudged]) =
+            (&self.coverage, &self.exploration, self.checks_by_coverage());
         let list = |names: &[&str]| if names.is_empty() { "none".to_string() } else { names.join(", ") };
         let runs = format!(
             "{}; on one path to each of {} {} and {}, continued for {} without {}",
@@ -209,7 +210,7 @@ impl Explored {
             "verdict": self.verdict().name(),
             "summary": self.headline(),
             "seed": self.plan.seed,
-            "bounds": EXPLORE.write(&self.bounds),
+            "bounds": EXPLORE.write(&self.exploration),
             "states": coverage.states,
             "transitions": coverage.transitions,
             "depth": coverage.depth,

@@ -35,7 +35,7 @@ impl Explored {
         let is_about_blocking = |claim: &Claim| claim.metric().is_some_and(|metric| Some(&*metric.name) == undecided_metric);
         let reason = |claim: &Claim| match claim {
             Claim::Compare(_) if claim.check().is_some() => Some("a search gives no rates"),
-            Claim::Compare(_) if is_about_blocking(claim) => Some(match self.bounds.1.allows_restarts {
+            Claim::Compare(_) if is_about_blocking(claim) => Some(match self.exploration.allows_restarts {
                 true => {
                     "a search judges no bounds on metrics, but --no-restarts finds states in which this one never returns to 0"
                 }

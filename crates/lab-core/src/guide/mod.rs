@@ -8,7 +8,6 @@ mod features;
 mod report;
 
 use features::FeatureTable;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
 use quorate_engine::setup::Branch;
 use quorate_engine::time::Time;
@@ -78,9 +77,9 @@ impl Trial {
     pub fn run(&self, scenario: &Plan, verify: Verify) -> Result<TrialResult, RunFailure> {
         let mut plan = scenario.for_seed(self.seed).into_owned();
         plan.set_branches(self.branches.clone());
-        plan.settings_mut().records_features = true;
+        plan.settings.records_features = true;
         let report = run_seed_with_detail(&plan, self.seed, verify, ReportDetail::Metrics)?;
-        let observations = &report.outcome.additions().observations;
+        let observations = &report.outcome.observations;
         let (features, marks) = (observations.features().to_vec(), observations.marks().to_vec());
         Ok(TrialResult { verdict: report.verdict_without_statistics(), features, marks })
     }

@@ -4,11 +4,9 @@ pub mod moments;
 pub mod start;
 
 use quorate_engine::Time;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::events::Query;
 use quorate_engine::explore::outcomes::Fixation;
 use quorate_engine::groups::group_in_order;
-use quorate_engine::internal::stalls;
 use quorate_engine::state::log::Snapshot;
 use quorate_engine::state::{Datum, StateVariable};
 use quorate_run::measure::{Measure, Released, RunRow};
@@ -137,7 +135,7 @@ impl OutcomeQuestion {
 
 /// Whether the protocol retried an operation after a backoff.
 pub(crate) fn has_retried(run: &RunReport<'_>) -> bool {
-    stalls(&run.outcome).has_retried()
+    run.outcome.observations.stalls.has_retried
 }
 
 /// The sentence that follows a statement that an attempt was retried.
@@ -247,7 +245,7 @@ impl Subject {
 
     fn value(&self, run: &RunReport<'_>) -> String {
         let value = match self {
-            Subject::FirstLeader => run.outcome.additions().first_leader.map(|(node, _)| node.to_string()),
+            Subject::FirstLeader => run.outcome.first_leader.map(|(node, _)| node.to_string()),
             Subject::State { reading, at, .. } => run
                 .answer_to(&Query::States(*at))
                 .and_then(|answer| describe_values(reading, &answer.states, self.fixation().is_some())),

@@ -3,9 +3,8 @@
 use super::{NONE, SEPARATOR, Subject, describe_number, describe_values};
 use quorate_engine::Time;
 use quorate_engine::events::Query;
-use quorate_engine::internal::state_log;
 use quorate_engine::setup::StopCondition;
-use quorate_engine::state::log::{Snapshot, StateDetail, StateLog, TRACED_NODES_MAX, request_states};
+use quorate_engine::state::log::{Snapshot, StateDetail, StateLog, TRACED_NODES_MAX};
 use quorate_engine::trace::TraceSelection;
 use quorate_run::measure::{Measure, RunRow};
 use quorate_run::run::{RunFailure, trace_adjusted_seed};
@@ -165,8 +164,8 @@ impl MomentQuestion {
         check_size(&plan).map_err(|message| RunFailure::new("nodes", message))?;
         let selection = TraceSelection { until, ..TraceSelection::default() };
         let (run, trace) =
-            trace_adjusted_seed(&plan, seed, selection, |settings| request_states(settings, StateDetail::Moments))?;
-        let log = state_log(&trace).expect("the states were requested");
+            trace_adjusted_seed(&plan, seed, selection, |settings| settings.traced_states = Some(StateDetail::Moments))?;
+        let log = trace.state_log().expect("the states were requested");
         // A run may end with its last event. The state after that event lasts.
         let end = if plan.until == StopCondition::Duration { Time(plan.duration) } else { trace.ended + 1 };
         Ok((self.values_in(log, plan.nodes as usize, until.min(end)), run.row()))

@@ -1,7 +1,6 @@
 //! What `[initial]` assumes beyond the values that it gives.
 
 use quorate_engine::events::Query;
-use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_run::measure::Measure;
@@ -13,7 +12,7 @@ const GROUPS_MAX: usize = 6;
 /// `None` for a scenario without `[initial]`.
 pub fn describe_assumed_start(plan: &Plan, seed: u64) -> Option<String> {
     let plan = plan.for_seed(seed);
-    let initial = Initial::of(plan.settings())?;
+    let initial = plan.settings.initial.as_ref()?;
     let mut text = "[initial] assumes a restart of all nodes: no earlier message is in flight, and no client waits.".to_string();
     // The caller's own runs report a failure.
     let states = states_at(Plan { duration: 1, ..Plan::clone(&plan) }, seed, Time::ZERO).unwrap_or_default();

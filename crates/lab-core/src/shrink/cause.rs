@@ -170,12 +170,12 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
     remove_idle_clients(&mut explicit);
     let with_clients = |base: &Plan| {
         let mut base = Plan { populations: plan.populations.clone(), ..base.clone() };
-        base.settings_mut().first_keys.clone_from(&plan.settings().first_keys);
-        base.settings_mut().request_traces.clone_from(&plan.settings().request_traces);
+        base.settings.first_keys.clone_from(&plan.settings.first_keys);
+        base.settings.request_traces.clone_from(&plan.settings.request_traces);
         with_margins(base, plan.window_margins())
     };
     let mut with_nemesis = Plan { faults: plan.faults.clone(), nemesis: plan.nemesis.clone(), ..explicit.clone() };
-    with_nemesis.settings_mut().nemesis.clone_from(&plan.settings().nemesis);
+    with_nemesis.settings.nemesis.clone_from(&plan.settings.nemesis);
     let others = [with_clients(&explicit), with_nemesis.clone(), with_clients(&with_nemesis)];
     let mut starts = vec![rebuild(&explicit).unwrap_or(explicit)];
     for start in others.iter().filter(|_| may_stay_random).filter_map(|start| rebuild(start).ok()) {

@@ -105,7 +105,7 @@ pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
         // A fault that would end after the run needs no duration.
         entry.duration = entry.duration.filter(|duration| entry.earliest_start() + duration <= end);
     }
-    plan.settings_mut().branches.retain(|branch| branch.at.0 < end);
+    plan.settings.branches.retain(|branch| branch.at.0 < end);
     plan.asks.retain(|entry| entry.at.0 < end);
     plan.network.changes.retain(|entry| entry.at.0 < end);
     for entry in &mut plan.populations {
@@ -122,7 +122,7 @@ pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
 pub(super) fn truncate_before(plan: &mut Plan, from: Nanos) {
     let Some(shift) = from.checked_sub(WARM_UP) else { return };
     plan.duration -= shift;
-    plan.settings_mut().branches.clear();
+    plan.settings.branches.clear();
     plan.faults.retain_mut(|entry| {
         let end = entry.duration.map(|duration| entry.earliest_start() + duration);
         // A trigger that is armed during the run and fires once, as those of a nemesis do, has probably fired soon afterwards.

@@ -4,7 +4,6 @@
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
@@ -133,7 +132,7 @@ impl Failure {
         let check = check_of(plan, &property);
         let mut violations = report.outcome.violations.iter();
         let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.outcome.ended);
-        let is_liveness = report.outcome.findings().iter().any(|finding| finding.check == check && finding.is_liveness);
+        let is_liveness = report.outcome.findings.iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
             symptom: symptom(report, &property, is_bound),
             missing: missing_reasons(report, &property),
@@ -215,8 +214,8 @@ pub(super) fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
 
 fn is_excused(report: &RunReport<'_>, property: &str) -> bool {
     let check = check_of(report.plan, property);
-    let mut findings = report.outcome.findings().iter();
-    findings.any(|finding| finding.check == check && finding.status == Status::Violated && finding.additions().is_excused)
+    let mut findings = report.outcome.findings.iter();
+    findings.any(|finding| finding.check == check && finding.status == Status::Violated && finding.is_excused)
 }
 
 fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {

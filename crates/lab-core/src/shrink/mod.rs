@@ -286,7 +286,7 @@ impl Shrinker<'_> {
     }
 
     fn remove_branches(&mut self, seed_count: u64) -> bool {
-        self.remove_items(seed_count, |plan| plan.branches().len(), |plan, range| drop(plan.settings_mut().branches.drain(range)))
+        self.remove_items(seed_count, |plan| plan.branches().len(), |plan, range| drop(plan.settings.branches.drain(range)))
     }
 
     fn remove_faults(&mut self, seed_count: u64) -> bool {
@@ -372,7 +372,7 @@ fn has_closed_loop(plan: &Plan) -> bool {
 /// Removes the populations (groups of clients) that have no operations left.
 fn remove_idle_clients(plan: &mut Plan) {
     let is_idle = |load_model: &LoadModel| matches!(load_model, LoadModel::Listed { operations } if operations.is_empty());
-    let settings = plan.settings().clone();
+    let settings = plan.settings.clone();
     plan.populations.retain(|entry| {
         let has_no_rows = settings.request_trace(&entry.population).is_some_and(|trace| trace.row_count == 0);
         !is_idle(&entry.population.load_model) && !has_no_rows

@@ -1,11 +1,8 @@
 //! The shrinking pass that removes nodes from a failing scenario. Removing a node decrements all higher node IDs.
 
 use super::{Shrinker, remove_idle_clients};
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
-use quorate_engine::named_steps::NamedStep;
-use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
 use quorate_harness::options::OptionValue;
 use quorate_scenario::plan::{FaultAction, Plan};
@@ -23,7 +20,7 @@ impl Shrinker<'_> {
         // `remove_range` does not renumber regions, link settings or scripted messages. Other passes usually remove those first.
         let network = &self.plan.network;
         let refers_to_nodes = !self.plan.regions.is_empty() || !network.links.is_empty() || !network.changes.is_empty();
-        let is_steered = Initial::of(self.plan.settings()).is_some() || !NamedStep::all(self.plan.settings()).is_empty();
+        let is_steered = self.plan.settings.initial.is_some() || !self.plan.settings.steps.is_empty();
         if refers_to_nodes || is_steered || network.matrix.is_some() || !self.plan.schedule.script.is_empty() {
             return false;
         }
@@ -68,10 +65,8 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
         }
     }
     plan.hosts.retain_mut(|group| renumber_set(&mut group.nodes));
-    let settings = plan.settings_mut();
+    let settings = &mut plan.settings;
     settings.first_leader = settings.first_leader.filter(|node| !removed.contains(&node.0)).map(|node| renumber(node, removed));
-    settings.services_by_kind.retain_mut(|entry| renumber_set(&mut entry.nodes));
-    Bottlenecks::of_mut(settings).hosts.retain_mut(|limits| renumber_set(&mut limits.nodes));
     settings.contacts.take_if(|contacts| !renumber_set(contacts));
     for (role, nodes) in std::mem::take(&mut settings.roles).iter() {
         let mut nodes = nodes.clone();

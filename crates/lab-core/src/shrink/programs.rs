@@ -136,7 +136,7 @@ impl Shrinker<'_> {
             let calm_since = calm_since(plan);
             plan.duration = plan.duration.max(round_up(calm_since + start.duration.saturating_sub(self::calm_since(start))));
             let Some(template) = start.asks.iter().rfind(|entry| is_read(entry) && has_final_reads(start)) else { return };
-            let from = plan.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, plan.nodes));
+            let from = plan.settings.contacts.clone().unwrap_or_else(|| NodeSet::range(0, plan.nodes));
             let read_at = |at: Time| OperationEntry { at, from: from.clone(), count: 1, every: None, ..template.clone() };
             let settled_at = Time((calm_since + plan.options.duration("settle")).next_multiple_of(100 * MILLISECOND));
             let last_read = plan.asks.iter().filter(|entry| is_read(entry) && entry.count == 1).map(|entry| entry.at).max();

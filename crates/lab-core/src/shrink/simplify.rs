@@ -50,7 +50,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
             .iter()
             .all(|slice| quorate_scenario::metrics::split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
     {
-        plan.settings_mut().monitoring = None;
+        plan.settings.monitoring = None;
     }
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
@@ -158,7 +158,7 @@ impl Shrinker<'_> {
         }
         has_changed |= self.try_change(seed_count, merge_clients);
         // In a program's scenario, a key may stand for a body.
-        has_changed |= self.plan.settings().request_bodies.is_empty() && self.try_change(seed_count, renumber_keys);
+        has_changed |= self.plan.settings.request_bodies.is_empty() && self.try_change(seed_count, renumber_keys);
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
             has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));

@@ -1,7 +1,6 @@
 //! The checks of one run as a sweep keeps, compares and stores them.
 
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_harness::compat::verdict_text::finding_behind;
 use quorate_harness::judge::{Finding, Status, verdict_of};
 use quorate_scenario::expect::Intern;
@@ -52,7 +51,7 @@ impl Checks {
                 "status": finding.status.name(),
                 "reason": finding.reason,
                 "evidence": finding.evidence,
-                "needs_quiet_clients": finding.additions().needs_quiet_clients,
+                "needs_quiet_clients": finding.needs_quiet_clients,
             }]),
         };
         self.verdicts.iter().zip(&self.findings).map(check_json).collect()
@@ -76,7 +75,7 @@ fn parse_finding(check: &'static str, stored: &Value) -> Option<Finding> {
     let status = statuses.into_iter().find(|status| stored["status"] == status.name())?;
     let mut finding = Finding::violated(stored["evidence"].as_str()?).because(status, stored["reason"].as_str()?);
     finding.check = check;
-    finding.additions_mut().needs_quiet_clients = stored["needs_quiet_clients"].as_bool()?;
+    finding.needs_quiet_clients = stored["needs_quiet_clients"].as_bool()?;
     Some(finding)
 }
 
@@ -95,7 +94,7 @@ mod tests {
     #[test]
     fn stored_findings_do_not_depend_on_words() {
         let mut busy = Finding::violated("n1 lags").because(Status::TooShort, "stop them");
-        busy.additions_mut().needs_quiet_clients = true;
+        busy.needs_quiet_clients = true;
         for finding in [busy, Finding::not_judged(WORDING.nothing_seen), Finding::violated("lost").unless(Some("n1: wiped"))] {
             let known = [finding];
             let mut stored = Checks::new(vec![("", verdict_of(&known[0]))], &known).to_json();

@@ -1,7 +1,6 @@
 //! Tells a diagram which part of a run a cell has measured.
 
 use crate::why::bill::BillSubject;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::{OpId, Time};
 use quorate_run::run::{RunFailure, answered_operations, simulate};
 use quorate_scenario::expect::{MessageFilter, MetricRef, MetricSource};
@@ -40,7 +39,7 @@ impl CountedMessages {
         let outcome = simulate(plan, seed)?;
         let (mut kinds, by_number) = (Vec::new(), MessageFilter { bytes: false, ..filter });
         for (index, (kind, all)) in outcome.ledger.by_kind().enumerate() {
-            match by_number.amount(&kind, all.sent, all.bytes, outcome.additions().retries.of_kind(index)) {
+            match by_number.amount(&kind, all.sent, all.bytes, outcome.retries.of_kind(index)) {
                 0 => {}
                 count if count == all.sent => kinds.push((kind.name, all.sent, all.bytes)),
                 // A trace does not tell which messages of a kind are retries.

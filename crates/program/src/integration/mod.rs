@@ -91,7 +91,7 @@ impl Test {
         let no_role = || invalid(path(ON), format!("no node has the role {role:?}; name one of [roles], such as tester = 3"));
         let candidates = match table.is_omitted(ON) {
             true => NodeSet::range(0, job.setup.nodes),
-            false => job.setup.settings().roles.get(&role).cloned().ok_or_else(no_role)?,
+            false => job.setup.settings.roles.get(&role).cloned().ok_or_else(no_role)?,
         };
         let mut test = Test {
             name,

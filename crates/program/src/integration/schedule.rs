@@ -54,7 +54,7 @@ pub(crate) fn await_triggered_faults(
     prepare: impl FnOnce() -> Result<(Rc<Shared>, Workload<Request>), Abort>,
 ) -> Result<(), Abort> {
     let has_triggers = setup.faults.iter().any(|planned| planned.trigger.is_some() || planned.target.is_some())
-        || setup.settings().nemesis.as_ref().is_some_and(|nemesis| !nemesis.kinds.is_empty());
+        || setup.settings.nemesis.as_ref().is_some_and(|nemesis| !nemesis.kinds.is_empty());
     let tests = &mut shared.state.borrow_mut().tests;
     if !has_triggers || tests.iter().all(|test| test.after_faults.is_none()) {
         return Ok(());

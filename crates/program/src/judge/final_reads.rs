@@ -49,7 +49,7 @@ impl Run<'_> {
         let is_among = |node: NodeId, reads: &[&Operation]| reads.iter().any(|read| self.outcome_of(read).to == node);
         let has_reply =
             |read: &Operation| self.calls[read.id as usize].1.is_some() || self.outcome_of(read).completed().is_some();
-        let contacts = self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
+        let contacts = self.setup.settings.contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
         let unread = contacts.iter().filter(|node| self.is_up[node.index()] && !is_among(*node, &answered));
         let doubt = unread.max_by_key(|node| (is_among(*node, &failed), Reverse(*node))).map(|node| {
             let problem = match &self.state.lives[node.index()] {

@@ -2,7 +2,6 @@
 
 use super::Run;
 use crate::events::NodeFact;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::events::EventValues;
@@ -51,10 +50,10 @@ impl Observation {
             let times = [("convergence.time", convergence.time), ("convergence.after_heal", convergence.after_heal)];
             let bounds = times.into_iter().filter_map(|(name, time)| Some((name, time?.min(self.resolution))));
             let omissions = bounds.filter(|(_, excess)| *excess > 0).map(|(name, excess)| (name, Omission::UpperBound(excess)));
-            outcome.additions_mut().omissions.extend(omissions);
+            outcome.omissions.extend(omissions);
             outcome.convergence = convergence;
         }
-        if let Some(headlines) = &mut outcome.additions_mut().headlines {
+        if let Some(headlines) = &mut outcome.headlines {
             let (propagation, catch_up) = (self.propagation, self.catch_up);
             headlines.waits = Some(HeadlineWaits { propagation, catch_up, ..HeadlineWaits::default() });
             headlines.outside_view = Some(self.view);

@@ -67,7 +67,7 @@ pub(crate) fn simulate(setup: &Setup, shared: &Rc<Shared>) -> Result<(), RunErro
     let steady = |group: &ClockGroup| ClockGroup { drift_ppb: Spread::ZERO, wander: None, jumps: None, ..group.clone() };
     let plain = Setup::plain(setup.seed, setup.nodes, DURATION_MAX, setup.network.links[0].latency.clone());
     let plain = Setup { clocks: setup.clocks.iter().map(steady).collect(), ..plain };
-    let plain = plain.with_settings(Settings::default().with_ordered_links(shared.has_ordered_links));
+    let plain = Setup { settings: Settings { ordered_links: shared.has_ordered_links, ..Settings::default() }, ..plain };
     // A server that joins later must not become a member now.
     let absent = if shared.options.waits_for_servers() { absent_at_start(&setup.faults) } else { NodeSet::default() };
     let present = NodeSet::range(0, setup.nodes).without(&absent);

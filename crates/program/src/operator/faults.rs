@@ -131,14 +131,14 @@ impl FaultCommand {
         let nodes = || (0..).map(NodeId).zip(&options.duties);
         let target = match values.text(ON).as_str() {
             "leader" if options.has_leaders() => Target::Leader,
-            "leader" if job.setup.settings().roles.get("leader").is_none() => {
+            "leader" if job.setup.settings.roles.get("leader").is_none() => {
                 return Err(invalid(path(ON), "no command says which node leads; add the option leader, or name a role"));
             }
             "" if nodes().any(|(_, duties)| duties.has_server()) => {
                 Target::AnyOf(nodes().filter(|(_, duties)| duties.has_server()).map(|(node, _)| node).collect())
             }
             "" => Target::AnyOf(NodeSet::range(0, job.setup.nodes)),
-            role => Target::AnyOf(job.setup.settings().roles.get(role).cloned().ok_or_else(|| {
+            role => Target::AnyOf(job.setup.settings.roles.get(role).cloned().ok_or_else(|| {
                 invalid(path(ON), format!("no node has the role {role:?}; name one of [roles], or write \"leader\""))
             })?),
         };

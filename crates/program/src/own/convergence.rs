@@ -7,7 +7,6 @@ use super::operations::Probe;
 use crate::envelope::{Envelope, excerpt};
 use crate::events::NodeFact;
 use crate::judge::{Run, format_time};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::outcome::OperationStatus;
@@ -143,7 +142,7 @@ impl Run<'_> {
     }
 
     pub(super) fn replicas(&self) -> NodeSet {
-        self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes))
+        self.setup.settings.contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes))
     }
 
     /// The check `converges`, and the measurement if the nodes' states are known.
@@ -207,7 +206,7 @@ impl Run<'_> {
             let states: Vec<String> = live.iter().zip(texts).map(|(node, text)| format!("{text} at {}", name(*node))).collect();
             let mut finding = self.unless_too_short(format!("{} is {}", describe(&probes[probe]), states.join(", ")), calm_since);
             let numbers = answers.iter().map(|own| own[probe].state as u64);
-            finding.additions_mut().final_states = live.iter().copied().zip(numbers).collect();
+            finding.final_states = live.iter().copied().zip(numbers).collect();
             finding
         });
         let flaw = differing.or(late_error).or_else(late_change);

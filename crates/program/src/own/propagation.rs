@@ -3,7 +3,6 @@
 use super::Sample;
 use crate::events::NodeFact;
 use crate::judge::Run;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::events::EventValues;
 use quorate_engine::headlines::Headlines;
 use quorate_engine::outcome::OperationStatus;
@@ -127,7 +126,7 @@ impl Run<'_> {
     }
 
     fn headlines(&self) -> Option<&Headlines> {
-        self.outcome.additions().headlines.as_deref()
+        self.outcome.headlines.as_deref()
     }
 
     fn repairs(&self) -> impl Iterator<Item = Time> {

@@ -5,7 +5,6 @@ use super::template::{Base, EVENTS_MAX, SEEDS_TRIED, Template, template_from, wr
 use crate::run::headlines::HeadlineRun;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::time::{SECOND, format_duration};
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::tuning::tunings;
@@ -65,8 +64,7 @@ pub(super) fn load(template: &Template<'_>, base: &Base) -> Option<Plan> {
 
 /// Whether the scenario waits for a kind of message or fact, which another protocol may lack.
 fn names_own_events(plan: &Plan) -> bool {
-    plan.timeline.iter().any(|fault| fault.trigger.is_some() || fault.target.is_some())
-        || !NamedStep::all(plan.settings()).is_empty()
+    plan.timeline.iter().any(|fault| fault.trigger.is_some() || fault.target.is_some()) || !plan.settings.steps.is_empty()
 }
 
 /// Returns the lines of `[expect]`, unless a trial run fails or an example is large.

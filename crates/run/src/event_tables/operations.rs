@@ -3,7 +3,6 @@
 use super::table::{EventTable, table};
 use crate::run::logged::LoggedRun;
 use quorate_engine::event_log::{EventLog, LogEntry};
-use quorate_engine::internal::delays_of;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::workload::Access;
 
@@ -41,7 +40,7 @@ pub(super) fn table(log: &EventLog, LoggedRun { plan, outcome, trace, .. }: &Log
         end_ns: Integer = end.map(|(_, at)| at),
         attempts: Integer = result.attempts,
         redirects: Integer = result.redirects,
-        delays: Integer = result.completed().map(|_| delays_of(outcome, id)),
+        delays: Integer = result.completed().map(|_| outcome.delays_of(id)),
         request: Text = texts.request.clone(),
         response: Text = texts.response.clone(),
     }

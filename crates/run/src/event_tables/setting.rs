@@ -33,7 +33,7 @@ pub(super) fn nodes(log: &EventLog, plan: &Plan) -> EventTable {
     table! {
         for node in (0..plan.nodes).map(NodeId);
         node: Integer = node,
-        role: Text = plan.settings().roles.role_of(node).map(str::to_string),
+        role: Text = plan.settings.roles.role_of(node).map(str::to_string),
         region: Text = plan.regions.iter().find(|region| region.nodes.contains(node)).map(|region| region.name.clone()),
         keeps_state: Bool = !log.stateless_nodes.contains(node),
         starts_down: Bool = log.absent_at_start.contains(node),

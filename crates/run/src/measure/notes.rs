@@ -2,7 +2,6 @@
 
 use super::caveats::{CaveatKind, Concern, RunCaveat};
 use super::untested::Untested;
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::StopCondition;
 use quorate_scenario::expect::Censoring;
 use quorate_scenario::metrics::headlines::{HEADLINES, is_headline};
@@ -38,7 +37,7 @@ impl RunNotes {
         let has_faults = |plan: &Plan| {
             !plan.timeline.is_empty()
                 || !plan.network.changes.is_empty()
-                || !NamedStep::all(plan.settings()).is_empty()
+                || !plan.settings.steps.is_empty()
                 || plan.has_fixed_nemesis()
         };
         let possible = [

@@ -2,7 +2,6 @@
 
 use crate::measure::Caveats;
 use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally, MessageAccount};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::headlines::{Amount, TrafficSplit};
 use quorate_engine::outcome::Outcome;
 use quorate_scenario::numbers::{format_count, format_number};
@@ -29,7 +28,7 @@ pub(super) fn account_json(outcome: &Outcome) -> Value {
     let form =
         closed_form.map(|form| json!({ "unit": form.unit, "units": form.units, "messages_per_unit": form.messages_per_unit }));
     let mut account = json!({ "own": own, "idle": idle, "after_loss": retries.after_loss, "needless": retries.needless(), "closed_form": form });
-    account["purposes"] = outcome.additions().headlines.as_ref().map(|headlines| purposes_json(&headlines.traffic)).into();
+    account["purposes"] = outcome.headlines.as_ref().map(|headlines| purposes_json(&headlines.traffic)).into();
     account
 }
 

@@ -2,13 +2,12 @@
 
 use crate::run::faults::describe_step;
 use crate::run::simulate;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::named_steps::{NamedStep, StepEffect};
+use quorate_engine::named_steps::StepEffect;
 use quorate_engine::outcome::Outcome;
 use quorate_scenario::plan::Plan;
 
 pub fn describe_steps(plan: &Plan, outcome: &Outcome) -> Option<String> {
-    let steps = NamedStep::all(plan.settings()).iter().zip(&outcome.additions().step_effects);
+    let steps = plan.settings.steps.iter().zip(&outcome.step_effects);
     let describe = |(step, effect): (_, &StepEffect)| {
         format!("{}{}", if effect.count == 0 { "NO EFFECT: " } else { "" }, describe_step(step, effect))
     };
@@ -17,6 +16,6 @@ pub fn describe_steps(plan: &Plan, outcome: &Outcome) -> Option<String> {
 
 /// For a report of many runs, which keeps no outcomes.
 pub fn describe_steps_of_seed(plan: &Plan, seed: u64) -> Option<String> {
-    NamedStep::all(plan.settings()).first()?;
+    plan.settings.steps.first()?;
     Some(format!("with seed {seed}: {}", describe_steps(plan, &simulate(&plan.for_seed(seed), seed).ok()?)?))
 }

@@ -1,6 +1,5 @@
 //! Splits the messages between replicas by why they were sent.
 
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::retries::Retries;
 use quorate_engine::{ClosedForm, MessagePurpose};
@@ -18,7 +17,7 @@ pub(crate) struct MessageAccount<'r> {
 
 impl MessageAccount<'_> {
     pub(crate) fn of(outcome: &Outcome) -> MessageAccount<'_> {
-        let (retries, form) = (&outcome.additions().retries, outcome.additions().closed_form.as_ref());
+        let (retries, form) = (&outcome.retries, outcome.closed_form.as_ref());
         let (mut own, mut idle, mut uncovered) = (0, 0, Vec::new());
         for (index, (kind, counts)) in outcome.ledger.by_kind().enumerate() {
             let first_sends = counts.sent - retries.of_kind(index).sent();

@@ -2,7 +2,6 @@
 //! compares the last quarter of the run with that of the same seed without faults.
 
 use super::{answered_operations, has_expectation_on, launcher, run_protocol};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::events::{EventSource, Query, Selection};
 use quorate_engine::fault::timeline::Impairment;
@@ -52,7 +51,7 @@ struct Quarter {
 
 impl Quarter {
     fn of(outcome: &Outcome, start: Time) -> Quarter {
-        let [messages, forced_writes] = outcome.additions().event_answers.last_chunk().expect("the run has the queries");
+        let [messages, forced_writes] = outcome.event_answers.last_chunk().expect("the run has the queries");
         let successes = answered_operations(outcome).filter(|operation| operation.status == OperationStatus::Ok);
         let periods = successes.filter_map(|operation| operation.invoked().zip(operation.completed()));
         let mut latencies: Vec<Nanos> = periods.filter(|(from, _)| *from >= start).map(|(from, to)| to.since(from)).collect();
@@ -138,7 +137,7 @@ fn without_passing_faults(setup: &Setup, outcome: &Outcome) -> Setup {
     let lasting = outcome.faults().lasting(&[Impairment::Crashed]);
     let faults = lasting.filter_map(|episode| Some(crash(episode.period.from, episode.node?))).collect();
     let mut calm = Setup { faults, script: Default::default(), ..setup.clone() };
-    let settings = calm.settings_mut();
+    let settings = &mut calm.settings;
     settings.nemesis = None;
     settings.branches.clear();
     settings.faults_before_branches.clear();

@@ -1,8 +1,8 @@
 //! Judges a run that the simulator could not finish. It is undecided, unless a violation came first that no later event could undo.
 
 use super::reruns::is_final_violation;
-use quorate_engine::additions::{CutShort, HasAdditions};
 use quorate_engine::counters::Exhaustion;
+use quorate_engine::outcome::CutShort;
 use quorate_engine::time::format_duration;
 use quorate_engine::timer_storm::TimerStorm;
 use quorate_harness::judge::Finding;
@@ -11,7 +11,7 @@ use quorate_scenario::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
 use quorate_scenario::numbers::{format_count, format_seconds};
 
 pub(super) fn judge(report: &mut Report) {
-    let Some(cause) = &report.outcome.additions().cut_short else { return };
+    let Some(cause) = &report.outcome.cut_short else { return };
     let (check, remedy) = match cause {
         CutShort::Storm(storm) if storm.has_copies => {
             (NO_STORM, ", and they still multiply. They are copies of earlier ones: let a node relay a message only if it is new")

@@ -4,8 +4,7 @@ use super::parts::client_homes;
 use super::ranking::OperationTimes;
 use super::{RunReport, back_to_normal};
 use crate::measure::RunNotes;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::events::{EventQueries, EventSource, EventValues, Query, Selection, set_event_queries};
+use quorate_engine::events::{EventQueries, EventSource, EventValues, Query, Selection};
 use quorate_engine::omissions::Limit;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
@@ -52,7 +51,7 @@ impl<'p> EventMeasures<'p> {
         if selections().any(|selection| selection.links.is_some()) {
             queries.link_classes = setup.network.classes.iter().map(|name| intern(name)).collect();
         }
-        set_event_queries(setup.settings_mut(), queries);
+        setup.settings.event_queries = Some(queries.into());
     }
 
     /// Adds what the run knows about its measures of events beyond their numbers.
@@ -108,7 +107,7 @@ impl<'p> EventMeasures<'p> {
     }
 
     fn answer<'o>(&self, measure: &EventMeasure, outcome: &'o Outcome) -> Option<&'o EventValues> {
-        outcome.additions().event_answers.get(self.queries.iter().position(|query| *query == measure.query)?)
+        outcome.event_answers.get(self.queries.iter().position(|query| *query == measure.query)?)
     }
 
     /// `None` if no measure of events has this name.
@@ -132,7 +131,7 @@ impl RunReport<'_> {
     }
 
     pub fn answer_to(&self, query: &Query) -> Option<&EventValues> {
-        self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
+        self.outcome.event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
     }
 
     /// The reason for each of the claim's measures of events that has no value.

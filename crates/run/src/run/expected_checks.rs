@@ -5,9 +5,6 @@ use super::repairs::describe_outage;
 use super::{answered, back_to_normal};
 use super::{has_expectation_on, reruns, run_protocol};
 use quorate_check::checks::find_check;
-use quorate_engine::actions::costs::set_expected_costs;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::deliveries::set_expected_orders;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::initial::NEEDS_PAST;
 use quorate_harness::judge::measuring::unless_measuring;
@@ -49,10 +46,10 @@ pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report
 /// the advice must stop the clients too, whose updates would move such a deadline.
 pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
     let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
-    let pending: Vec<Finding> = report.outcome.findings().iter().filter(is_pending).cloned().collect();
+    let pending: Vec<Finding> = report.outcome.findings.iter().filter(is_pending).cloned().collect();
     let has_expectations = !plan.expectations.is_empty() || !plan.set_aside.is_empty();
     for mut finding in pending {
-        finding.additions_mut().needs_quiet_clients = reruns::has_busy_clients(plan);
+        finding.needs_quiet_clients = reruns::has_busy_clients(plan);
         finding.reason.extend(reruns::settings_that_stop_clients(plan).map(|setting| format!(", with {setting}")));
         if has_expectations && !has_expectation_on(plan, finding.check) {
             let reason = format!("{}; {}", finding.evidence, finding.reason);
@@ -83,7 +80,7 @@ fn decide(plan: &Plan, job: &Job<'_>, finding: Finding, outcome: &Outcome) -> Fi
 
 /// Fails an expected check, although its violation has an excuse.
 fn fail_despite(mut finding: Finding, excuse: String) -> Finding {
-    finding.additions_mut().is_excused = true;
+    finding.is_excused = true;
     finding.because(Status::Violated, excuse)
 }
 
@@ -110,12 +107,12 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
     if may_repeat && !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
         let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
         let plan = Plan { expectations: vec![expectation], ..plan.clone() };
-        let (checks, findings) = (report.checks.clone(), report.outcome.findings().to_vec());
+        let (checks, findings) = (report.checks.clone(), report.outcome.findings.to_vec());
         report.checks.retain(|check| check.name == name);
         judge(&plan, job, report);
         reruns::withdraw_premature_violations(&plan, job, report);
         finding = report.finding(name);
-        (report.checks, report.outcome.additions_mut().findings) = (checks, findings);
+        (report.checks, report.outcome.findings) = (checks, findings);
     }
     match finding?.status {
         Status::Held => Some(1.0),
@@ -134,8 +131,8 @@ fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str, outcome: &Ou
     }
     let is_order = plan.protocol.order_checks.iter().any(|check| check.name == name);
     let mut setup = (is_order || plan.protocol.is_cost_check(name)).then(|| job.setup.clone())?;
-    let expect = if is_order { set_expected_orders } else { set_expected_costs };
-    expect(setup.settings_mut(), vec![name]);
+    let expected = if is_order { &mut setup.settings.expected_orders } else { &mut setup.settings.expected_costs };
+    *expected = vec![name];
     let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
     run_protocol(plan, || (plan.protocol.run)(&job)).ok()?.finding(name)
 }

@@ -1,7 +1,6 @@
 //! Computes the headline measures of a run from what the engine has collected. `docs/headlines.md` has the definitions.
 
 use super::RunReport;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::events::EventValues;
 use quorate_engine::headlines::{Amount, Headlines, Unobserved};
@@ -78,9 +77,8 @@ pub(crate) struct HeadlineRun<'r> {
 
 impl<'r> HeadlineRun<'r> {
     pub(crate) fn of(outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
-        let data = outcome.additions().headlines.as_deref()?;
-        let (declined_updates, messages) =
-            (quorate_engine::internal::declined_updates(outcome), outcome.ledger.between_replicas());
+        let data = outcome.headlines.as_deref()?;
+        let (declined_updates, messages) = (&outcome.observations.declined_updates, outcome.ledger.between_replicas());
         let is_deaf = messages.sent > 0 && messages.delivered == 0;
         let has_fault = outcome.faults().last_fault().is_some();
         Some(HeadlineRun { data, end: outcome.end(), declined_updates, is_deaf, has_fault })

@@ -5,9 +5,8 @@ use super::wanted::WantedMetrics;
 use super::{RunFailure, Verify, WindowedRun, measure_run};
 use crate::measure::Caveats;
 use quorate_engine::Time;
-use quorate_engine::event_log::{EventLog, request_event_log};
-use quorate_engine::events::{Query, event_queries};
-use quorate_engine::internal::event_log;
+use quorate_engine::event_log::EventLog;
+use quorate_engine::events::Query;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -34,7 +33,7 @@ pub struct LoggedRun<'p> {
 impl LoggedRun<'_> {
     /// `None` if the protocol's own function for traces drops the settings of its job.
     pub(crate) fn log(&self) -> Option<&EventLog> {
-        event_log(&self.trace)
+        self.trace.event_log()
     }
 }
 
@@ -43,7 +42,7 @@ impl LoggedRun<'_> {
 /// # Errors
 /// Like [`super::run_seed`].
 pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
-    record_whole_seed(plan, seed, request_event_log)
+    record_whole_seed(plan, seed, |settings| settings.logs_events = true)
 }
 
 /// `request` chooses what the run records.
@@ -51,7 +50,7 @@ pub fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Settings)) -> 
     let mut traced = None;
     let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
         let mut setup = job.setup.clone();
-        request(setup.settings_mut());
+        request(&mut setup.settings);
         let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
         let (report, trace) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, nothing)?;
         traced = Some((setup, trace));
@@ -68,6 +67,6 @@ pub fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Settings)) -> 
         trace,
         margins: (window.opens, window.closes),
         window_periods: periods,
-        queries: event_queries(setup.settings()).to_vec(),
+        queries: setup.settings.queries().to_vec(),
     })
 }

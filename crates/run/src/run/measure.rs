@@ -9,9 +9,7 @@ use super::wanted::WantedMetrics;
 use super::window::WindowedRun;
 use quorate_engine::OpId;
 use quorate_engine::actor::MessagePurpose;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
-use quorate_engine::internal::delays_of;
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
@@ -162,7 +160,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "other.syncs" => headlines().map(|run| run.outside_costs().syncs as f64),
         "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
         "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
-        "links.utilisation" => window.utilisation(&outcome.additions().link_load),
+        "links.utilisation" => window.utilisation(&outcome.link_load),
         "hosts.utilisation" => window.utilisation(window.host_load()),
         "hosts.wait_mean" => Some(outcome.host_waits.mean_s().unwrap_or(0.0)),
         "hosts.wait_max" => Some(seconds(outcome.host_waits.longest)),
@@ -267,7 +265,7 @@ pub(super) fn slice(
 /// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
 fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
     let MetricSource::Messages(filter) = &metric.of else { return None };
-    let (kinds, retries) = (outcome.ledger.by_kind().enumerate(), &outcome.additions().retries);
+    let (kinds, retries) = (outcome.ledger.by_kind().enumerate(), &outcome.retries);
     let amount = kinds.map(|(index, (kind, all))| filter.amount(&kind, all.sent, all.bytes, retries.of_kind(index))).sum();
     if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }
 }
@@ -343,7 +341,7 @@ fn mean_of(values: impl Iterator<Item = f64>) -> Option<f64> {
 pub(crate) fn message_delays<'a>(plan: &Plan, outcome: &'a Outcome) -> impl Iterator<Item = u16> + use<'a> {
     let has_chains = !plan.protocol.updates_wait_for_timer;
     let answered = (0..).zip(&outcome.operations).filter(move |(_, operation)| has_chains && is_answered(operation));
-    answered.map(|(id, _)| delays_of(outcome, OpId(id)))
+    answered.map(|(id, _)| outcome.delays_of(OpId(id)))
 }
 
 fn is_answered(operation: &OperationOutcome) -> bool {

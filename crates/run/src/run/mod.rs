@@ -67,9 +67,7 @@ use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::Wire;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
-use quorate_engine::additions::{HasAdditions, OutcomeAdditions};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::set_scenario_id;
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
@@ -210,7 +208,7 @@ pub fn trace_adjusted_seed(
     let (drawn, mut trace) = (plan.for_seed(seed), None);
     let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
         let mut setup = job.setup.clone();
-        adjust(setup.settings_mut());
+        adjust(&mut setup.settings);
         let (report, recorded) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, selection)?;
         trace = Some(recorded);
         Ok(report)
@@ -258,10 +256,10 @@ fn measure_run<'p>(
     let events = event_measures::EventMeasures::of(plan);
     events.ask(&mut setup);
     if plan.checksum_of_class().is_some() {
-        set_scenario_id(&mut setup, id_of_scenario(plan));
+        setup.settings.scenario_id = Some(id_of_scenario(plan));
     }
     if plan.only_measures {
-        quorate_engine::internal::set_only_measures(&mut setup);
+        setup.settings.only_measures = true;
     }
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
@@ -332,7 +330,7 @@ fn withdraw_checks_if_off(job: &Job<'_>, report: &mut Report) {
 /// If a population's limit of operations decided when the window ended, the engine has metered the queues for too long, and the
 /// protocol has measured for too long. The window is known now, so this repeats the run with it.
 fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result<(), RunFailure> {
-    let settings = job.setup.settings();
+    let settings = &job.setup.settings;
     let Some(margins) = plan.window_margins().filter(|_| !settings.metered_periods.is_empty()) else { return Ok(()) };
     let has_window_metrics = report.metrics.iter().any(|(name, _)| follows_window(name));
     if margins.cool_down == 0 && !has_window_metrics {
@@ -343,13 +341,14 @@ fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result
     let has_queues = [links, signatures, hosts].iter().any(|load| !load.queues.is_empty());
     let are_loads_wrong = margins.cool_down > 0 && has_queues && run.periods != hosts.periods;
     if are_loads_wrong || has_window_metrics && run.periods != MeteredPeriod::union(&settings.metered_periods) {
-        let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
+        let mut setup = job.setup.clone();
+        setup.settings.metered_periods = run.window.periods;
         let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
         let mut repeated = run_protocol(plan, || (plan.protocol.run)(&job))?;
         if are_loads_wrong {
             // Only the protocol has judged the repeated run.
-            let findings = take(&mut report.outcome.additions_mut().findings);
-            *report.outcome.additions_mut() = OutcomeAdditions { findings, ..take(repeated.outcome.additions_mut()) };
+            repeated.outcome.findings = take(&mut report.outcome.findings);
+            report.outcome = repeated.outcome;
         }
         if has_window_metrics {
             report.metrics = repeated.metrics;
@@ -400,7 +399,7 @@ pub(crate) fn record_with_evidence(
     let plan = &*plan.for_seed(seed);
     let mut setup = Setup { records: true, ..plan.setup(seed) };
     if let Some(bytes_max) = script_bytes_max {
-        quorate_engine::internal::limit_recorded_script(&mut setup, bytes_max);
+        setup.settings.script_bytes_max = Some(bytes_max);
     }
     let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
     let mut outcome = report.outcome;
@@ -491,7 +490,7 @@ impl RunResults for RunReport<'_> {
     }
 
     fn known_findings(&self) -> &[Finding] {
-        self.outcome.findings()
+        &self.outcome.findings
     }
 
     fn censoring(&self, metric: &str) -> Option<Censoring> {

@@ -9,9 +9,7 @@ use super::headlines::HeadlineRun;
 use crate::measure::row::reading_of_open_check;
 use crate::measure::{CaveatKind, Caveats, Concern, RunCaveat, RunNotes, RunRow};
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::ScheduledFault;
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
 use quorate_engine::time::{Time, seconds};
 use quorate_harness::hosted::PROBE_MESSAGES;
@@ -51,13 +49,12 @@ impl Ending {
     pub(crate) fn of(checks: &[Check], outcome: &Outcome) -> Ending {
         let violations = checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
         let violated = violations.map(|check| check.name).find(|name| conduct_checks().any(|check| check == *name));
-        let at =
-            violated.and_then(|name| outcome.findings().iter().find(|finding| finding.check == name)?.times.first().copied());
+        let at = violated.and_then(|name| outcome.findings.iter().find(|finding| finding.check == name)?.times.first().copied());
         // A program's run ends just after its violation, but the engine lets that of a class idle until its duration.
         Ending {
             at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended),
             violated,
-            cut_short: outcome.additions().cut_short.as_ref().map(cut_short::name),
+            cut_short: outcome.cut_short.as_ref().map(cut_short::name),
             stopped: outcome.stopped,
         }
     }
@@ -140,7 +137,7 @@ impl RunReport<'_> {
                 _ => {}
             }
         }
-        let answers = &self.outcome.additions().event_answers;
+        let answers = &self.outcome.event_answers;
         if answers.iter().any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
             EventMeasures::of(&self.plan.for_seed(self.seed)).add_notes(&self.outcome, &mut notes);
         }
@@ -213,9 +210,11 @@ impl RunReport<'_> {
             let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));
             caveats.push(RunCaveat { kind: CaveatKind::EndedEarly, detail });
         }
-        let additions = self.outcome.additions();
         caveats.extend(
-            additions.cut_short.iter().map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }),
+            self.outcome
+                .cut_short
+                .iter()
+                .map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }),
         );
         let idle = self.faults_without_effect().into_iter().map(|fault| (fault.result, fault.description));
         let (untriggered, mut faults): (Vec<_>, Vec<_>) = idle.partition(|(result, _)| *result == FaultResult::NotTriggered);
@@ -223,7 +222,7 @@ impl RunReport<'_> {
         faults.extend(late_changes.map(|change| (FaultResult::TooLate, format!("{change:#}: the run had already ended"))));
         caveats.extend(listing(CaveatKind::FaultWithoutEffect, faults.into_iter().map(|(_, text)| text).collect()));
         caveats.extend(listing(CaveatKind::TriggerWithoutEffect, untriggered.into_iter().map(|(_, text)| text).collect()));
-        let steps = NamedStep::all(self.plan.settings()).iter().zip(&self.outcome.additions().step_effects);
+        let steps = self.plan.settings.steps.iter().zip(&self.outcome.step_effects);
         let idle_steps = steps.filter(|(_, effect)| effect.count == 0).map(|(step, effect)| describe_step(step, effect));
         caveats.extend(listing(CaveatKind::StepWithoutEffect, idle_steps.collect()));
         let causes = self.causes_of_marks();

@@ -3,10 +3,8 @@
 use super::RunReport;
 use super::headlines::HeadlineRun;
 use super::measure::{answered_operations, count_with_status, operations};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::omissions::{Limit, Omission, ShareKind};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
-use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::Access;
 use quorate_harness::measurements::Measured;
 use quorate_harness::measurements::limits::{
@@ -22,12 +20,12 @@ impl RunReport<'_> {
         let values = self.metrics.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
         let general =
             values.flat_map(|(name, value)| omissions_of(self.qualify(name, value)).map(move |omission| (name, omission)));
-        self.outcome.additions().omissions.iter().copied().chain(general)
+        self.outcome.omissions.iter().copied().chain(general)
     }
 
     /// What one metric with a value leaves out.
     pub(super) fn marks_of(&self, name: &str) -> Vec<Omission> {
-        let of_protocol = self.outcome.additions().omissions.iter().filter(|(metric, _)| *metric == name);
+        let of_protocol = self.outcome.omissions.iter().filter(|(metric, _)| *metric == name);
         let mut marks = Vec::from_iter(of_protocol.map(|(_, omission)| *omission));
         marks.extend(self.metric(name).into_iter().flat_map(|value| omissions_of(self.qualify(name, value))));
         let headlines = HeadlineRun::of(&self.outcome).filter(|_| is_headline(name));
@@ -46,7 +44,7 @@ impl RunReport<'_> {
             };
             limit(Limit::NoSuccess, !has_success)
         };
-        let began_apart = || value > 0.0 && Initial::of(self.plan.settings()).is_some();
+        let began_apart = || value > 0.0 && self.plan.settings.initial.is_some();
         let lacks_update = || outcome.convergence.last_update.is_none() && !began_apart();
         let with_idle = |counts_heartbeats: bool| omitting(value, self.idle_share(counts_heartbeats).filter(|_| value > 0.0));
         match name {
@@ -81,7 +79,7 @@ impl RunReport<'_> {
 
     /// `None` unless a notable share of the messages was idle.
     fn idle_share(&self, counts_heartbeats: bool) -> Option<Omission> {
-        let traffic = &self.outcome.additions().headlines.as_ref()?.traffic;
+        let traffic = &self.outcome.headlines.as_ref()?.traffic;
         let idle = traffic.idle.messages - if counts_heartbeats { 0 } else { traffic.heartbeats.messages };
         Omission::of_share(ShareKind::IdleTraffic, idle, idle + traffic.updates.messages + traffic.reads.messages)
     }

@@ -4,7 +4,6 @@
 //! growing or, where a limit stops that growth, as work that is turned away.
 
 use super::window::{WindowedRun, busiest_queue};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
@@ -49,11 +48,11 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
     if period.requests().count() < REQUESTS_MIN {
         return None;
     }
-    let (operations, additions) = (&run.outcome.operations, run.outcome.additions());
+    let operations = &run.outcome.operations;
     let responses = operations.iter().filter_map(|operation| operation.invoked().zip(operation.completed()));
-    let late_responses = additions.late_responses.iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
+    let late_responses = run.outcome.late_responses.iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
     let response_times = responses.chain(late_responses).map(|(requested, answered)| (answered, answered.since(requested)));
-    let ([links, signatures, hosts], services) = (run.loads(), &additions.protocol_load);
+    let ([links, signatures, hosts], services) = (run.loads(), &run.outcome.protocol_load);
     // Clients that wait for each answer build no backlog. If their answers slow down without a queue, they contend for locks or keys.
     let has_queue = period.bottleneck().is_some_and(|(queue, _)| queue.busy > 0);
     let response_times = response_times.filter(|_| has_queue || !period.is_closed_loop());
@@ -110,7 +109,7 @@ impl<'w> Stretch<'w> {
 
     /// The busiest queue of a host, a link or the protocol, with its utilisation.
     fn bottleneck(self) -> Option<(&'w QueueLoad, f64)> {
-        let services = &self.run.outcome.additions().protocol_load;
+        let services = &self.run.outcome.protocol_load;
         let service = busiest_queue(services).zip(self.run.utilisation(services));
         self.run.bottleneck().into_iter().chain(service).max_by_key(|(queue, _)| queue.busy)
     }
@@ -162,7 +161,7 @@ impl<'w> Stretch<'w> {
         let operations = &self.run.outcome.operations;
         let served = operations.iter().filter(|operation| operation.status == OperationStatus::Ok);
         let responses = served.filter_map(|operation| operation.invoked().zip(operation.completed()));
-        let late_responses = self.run.outcome.additions().late_responses.iter();
+        let late_responses = self.run.outcome.late_responses.iter();
         let late_responses = late_responses.filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
         let responses = responses.chain(late_responses).filter(|(requested, _)| (self.from..=self.until).contains(requested));
         let timely_count = responses.clone().filter(|(_, answered)| *answered <= self.until).count();

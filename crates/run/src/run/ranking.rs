@@ -2,7 +2,6 @@
 //! still in flight counts against the bounds that it has outwaited, and is otherwise left out.
 
 use quorate_engine::OpId;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{Nanos, seconds};
 use quorate_scenario::expect::{Censoring, Statistic};
@@ -22,7 +21,7 @@ pub(super) struct OperationTimes {
 
 /// Whether a running replica has answered every operation that began.
 pub(super) fn are_all_answered(outcome: &Outcome) -> bool {
-    outcome.additions().refused_while_down.is_empty()
+    outcome.refused_while_down.is_empty()
         && outcome.operations.iter().all(|operation| operation.status != OperationStatus::Unknown)
 }
 
@@ -33,7 +32,7 @@ impl OperationTimes {
             let operation = &outcome.operations[id.index()];
             let Some(invoked) = operation.invoked() else { continue };
             match operation.completed() {
-                Some(at) if outcome.additions().refused_while_down.contains(&id) => {
+                Some(at) if outcome.refused_while_down.contains(&id) => {
                     times.refused_while_down.push(at.since(invoked));
                 }
                 Some(at) => times.answered.push(at.since(invoked)),

@@ -1,12 +1,10 @@
 //! Builds the runs that tell whether the faults that last to the end of a run keep a check from holding: one in which those faults
 //! end where the run ended, and one that never has them.
 
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::fault::timeline::{Episode, FaultTimeline, Impairment, Obstacle};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::lift_link_losses;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::Setup;
@@ -66,7 +64,7 @@ impl<'a> Repairs<'a> {
         let repairs = self.episodes.iter().filter_map(|episode| repair(self.outcome.faults(), episode));
         setup.faults.extend(repairs.map(|fault| ScheduledFault::new(end, fault)));
         if self.lifts_losses() {
-            lift_link_losses(&mut setup, end);
+            setup.settings.lossless_links_from = Some(end);
         }
         setup
     }
@@ -112,7 +110,7 @@ pub(super) fn describe_outage(outcome: &Outcome) -> Option<String> {
     let is_stranded =
         |update: &UpdateCoverage| update.owed && update.holders == 0 && !(update.superseded || update.lost || update.gone);
     let down = faults.lasting(&[Impairment::Crashed]).filter_map(|episode| episode.node);
-    let stopped = down.filter(|node| outcome.additions().full_disk_stops.contains_key(node));
+    let stopped = down.filter(|node| outcome.full_disk_stops.contains_key(node));
     let stopped: Vec<String> = stopped.take(NAMED_MAX).map(|node| node.to_string()).collect();
     match crashed_count {
         _ if outcome.convergence.replicated && outcome.convergence.live == 0 => {

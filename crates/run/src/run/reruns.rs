@@ -14,9 +14,7 @@ mod stranded;
 use super::{answered, answered_operations, has_expectation_on, run_with_checks};
 pub(super) use lasting_faults::excuse_violations_that_await_repairs;
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::lift_disk_capacities;
 use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -74,7 +72,7 @@ fn is_unsettled(later: &Finding, _: &Outcome) -> bool {
 /// The checks that are violated or undecided, but might hold if the run went on.
 fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     let outcome = &report.outcome;
-    if outcome.additions().cut_short.is_some() {
+    if outcome.cut_short.is_some() {
         return Vec::new();
     }
     let is_final =
@@ -119,7 +117,7 @@ fn try_longer_runs(
         let settings = settings_for_longer_run(plan, outcome, quiet) + disk_proviso(job);
         let with_settings = |finding: &Finding, remedy: String| {
             let mut finding = finding.clone();
-            finding.additions_mut().needs_quiet_clients = has_busy_clients(plan);
+            finding.needs_quiet_clients = has_busy_clients(plan);
             (finding, remedy)
         };
         let later = |finding: &Finding| longer.finding(finding.check);
@@ -172,22 +170,22 @@ pub fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Nanos {
         OptionValue::Distribution(duration) => Some(duration.distribution().quantile(0.5) as Nanos),
         _ => None,
     });
-    durations.chain(outcome.last_timer().map(|due| due.since(outcome.ended))).max().unwrap_or(0)
+    durations.chain(outcome.last_timer.map(|due| due.since(outcome.ended))).max().unwrap_or(0)
 }
 
 /// Repeats the run with a quiet period at its end, in which no disk fills. Returns `None` if that run cannot be completed.
 fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos) -> Option<Report> {
     let duration = job.setup.duration.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
     let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
-    setup.settings_mut().withholds_freed_records |= job.setup.verify;
+    setup.settings.withholds_freed_records |= job.setup.verify;
     // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
-    lift_disk_capacities(&mut setup, Time(job.setup.duration));
+    setup.settings.unlimited_disks_from = Some(Time(job.setup.duration));
     for population in &mut setup.populations {
         population.until = population.until.min(Time(job.setup.duration));
     }
     let report =
         run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
-    report.outcome.additions().cut_short.is_none().then_some(report)
+    report.outcome.cut_short.is_none().then_some(report)
 }
 
 fn disk_proviso(job: &Job<'_>) -> &'static str {

@@ -71,10 +71,8 @@ fn narrower_check(report: &MultiRunReport<'_>) -> Option<String> {
 
 /// Seeds that all have the same faults look like a search, and are none.
 fn fixed_nemesis(plan: &Plan) -> Option<&'static str> {
-    let nemesis = plan
-        .nemesis
-        .as_ref()
-        .filter(|nemesis| !nemesis.swarm && !nemesis.kinds.is_empty() && plan.settings().nemesis.is_none())?;
+    let nemesis =
+        plan.nemesis.as_ref().filter(|nemesis| !nemesis.swarm && !nemesis.kinds.is_empty() && plan.settings.nemesis.is_none())?;
     let is_constant = |time: &RandomDuration| matches!(time.distribution(), Distribution::Constant { .. });
     let has_choice =
         |kind: &FaultKind| matches!(&kind.targets, TargetNodes::Nodes(nodes) if nodes.len() > kind.node_count.into());

@@ -6,7 +6,6 @@ use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet, OpId};
-use quorate_engine::internal::{assign_nodes, reachability_changes};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::time::Nanos;
 use std::cell::OnceCell;
@@ -186,7 +185,7 @@ impl Disruption<'_> {
 }
 
 fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(&Disruption<'_>)) {
-    let all_changes = reachability_changes(outcome.faults());
+    let all_changes = outcome.faults().reachability_changes();
     if all_changes.is_empty() {
         return;
     }
@@ -233,19 +232,19 @@ impl Connectivity {
             Fault::Partition(number, partition) => self.partitions.push((*number, partition.clone())),
             Fault::Heal(number) => self.partitions.retain(|(other, _)| other != number),
             Fault::Crash(set, _) => {
-                assign_nodes(&mut self.crashed, set, true);
-                assign_nodes(&mut self.paused, set, false);
+                self.crashed.assign(set, true);
+                self.paused.assign(set, false);
             }
-            Fault::Restart(set) => assign_nodes(&mut self.crashed, set, false),
-            Fault::Pause(set) | Fault::Resume(set) => assign_nodes(&mut self.paused, set, matches!(fault, Fault::Pause(_))),
+            Fault::Restart(set) => self.crashed.assign(set, false),
+            Fault::Pause(set) | Fault::Resume(set) => self.paused.assign(set, matches!(fault, Fault::Pause(_))),
             Fault::Leave(set) => {
-                assign_nodes(&mut self.absent, set, true);
-                assign_nodes(&mut self.crashed, set, false);
-                assign_nodes(&mut self.paused, set, false);
+                self.absent.assign(set, true);
+                self.crashed.assign(set, false);
+                self.paused.assign(set, false);
             }
             Fault::Join(set) => {
-                assign_nodes(&mut self.absent, set, false);
-                assign_nodes(&mut self.crashed, set, false);
+                self.absent.assign(set, false);
+                self.crashed.assign(set, false);
             }
             _ => {}
         }

@@ -6,10 +6,8 @@ use super::measure::{fault_times, operations};
 use crate::measure::untested::{TestSubject, Untested};
 use quorate_check::Verdict;
 use quorate_engine::actor::MessagePurpose;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::events::EventSource;
 use quorate_engine::fault::Fault;
-use quorate_engine::named_steps::NamedStep;
 use quorate_engine::outcome::{FaultRecord, OperationStatus};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::Access;
@@ -34,7 +32,7 @@ impl RunReport<'_> {
         if self.plan.schedule.digest.is_none() {
             untested.extend(self.idle_parts());
         }
-        for kind in self.plan.settings().delays_by_kind.keys() {
+        for kind in self.plan.settings.delays_by_kind.keys() {
             let reason = self.why_kind_is_unknown(kind).map(|reason| format!("network.delay-by-kind has no effect: {reason}"));
             untested.extend(reason.map(|reason| Untested::part(format!("delay of {kind}"), reason)));
         }
@@ -64,7 +62,7 @@ impl RunReport<'_> {
         let changes = (1..).zip(&self.plan.network.changes).filter(|(_, change)| change.at >= self.outcome.ended);
         let changes =
             changes.map(|(number, change)| (format!("change {number}"), format!("{change:#}: the run had already ended")));
-        let steps = (1..).zip(NamedStep::all(self.plan.settings()).iter().zip(&self.outcome.additions().step_effects));
+        let steps = (1..).zip(self.plan.settings.steps.iter().zip(&self.outcome.step_effects));
         let steps = steps.filter(|(_, (_, effect))| effect.count == 0);
         let steps = steps.map(|(number, (step, effect))| (format!("step {number}"), describe_step(step, effect)));
         let mut parts = Vec::from_iter(faults.chain(self.faults_beside_the_traffic()).chain(changes).chain(steps));

@@ -3,7 +3,6 @@
 use super::answered::population_index;
 use super::goodput::goodput;
 use super::overload::{OverloadSign, find_overload};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, MeteredPeriod, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
@@ -79,8 +78,7 @@ impl<'r> WindowedRun<'r> {
     }
 
     pub(super) fn loads(&self) -> [&'r MeteredLoad; 3] {
-        let additions = self.outcome.additions();
-        [&additions.link_load, &additions.signature_load, &additions.host_load]
+        [&self.outcome.link_load, &self.outcome.signature_load, &self.outcome.host_load]
     }
 
     /// The load on the hosts' inboxes, or that of their signatures if it is higher.

@@ -10,7 +10,7 @@ pub struct Bodies(Vec<String>);
 
 impl Bodies {
     pub fn of(plan: &Plan) -> Bodies {
-        Bodies(plan.settings().request_bodies.to_vec())
+        Bodies(plan.settings.request_bodies.to_vec())
     }
 
     /// Gives the operation this body, unless it is null.
@@ -40,6 +40,6 @@ impl Bodies {
     }
 
     pub fn store(self, plan: &mut Plan) {
-        plan.settings_mut().request_bodies = self.0.into();
+        plan.settings.request_bodies = self.0.into();
     }
 }

@@ -6,7 +6,6 @@ pub mod faults;
 
 use crate::run::{RunFailure, WindowedRun, record_with_evidence};
 use quorate_engine::NodeId;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::script::Script;
@@ -58,7 +57,7 @@ fn write_out_if(plan: &Plan, seed: u64, scope: ScheduleScope, fits: &dyn Fn(&Scr
     let plan = &*plan.for_seed(seed);
     let script_bytes_max = if scope == ScheduleScope::Run { SOURCE_BYTES_MAX } else { 0 };
     let (outcome, record, evidence) = record_with_evidence(plan, seed, Some(script_bytes_max))?;
-    if scope == ScheduleScope::Run && (outcome.additions().is_script_too_long || !fits(&record.script)) {
+    if scope == ScheduleScope::Run && (outcome.is_script_too_long || !fits(&record.script)) {
         return Err(too_long());
     }
     let (mut bodies, sent) = (bodies::Bodies::of(plan), &evidence[BODIES]);
@@ -71,8 +70,8 @@ fn write_out_if(plan: &Plan, seed: u64, scope: ScheduleScope, fits: &dyn Fn(&Scr
     }
     let mut explicit_plan = Plan { seed, options: plan.options_of(seed), drawn: Vec::new(), nemesis: None, ..plan.clone() };
     // The schedule is no swarm, but its nodes must recover from the same records.
-    if outcome.additions().records_withheld > 0 {
-        explicit_plan.settings_mut().withholds_freed_records = true;
+    if outcome.records_withheld > 0 {
+        explicit_plan.settings.withholds_freed_records = true;
     }
     if !sent.is_null() {
         bodies.assign_planned(&mut explicit_plan, sent);
@@ -133,7 +132,7 @@ fn stays_trace(plan: &Plan, population: &Population, sent_count: usize) -> bool 
 }
 
 pub fn with_margins(mut plan: Plan, margins: Option<WindowMargins>) -> Plan {
-    plan.settings_mut().window = margins;
+    plan.settings.window = margins;
     plan
 }
 

@@ -44,7 +44,7 @@ impl Plan {
     pub fn event_measure(&self, metric: &MetricRef) -> Option<Result<EventMeasure, ExpressionError>> {
         let MetricSource::Metric(name) = metric.of else { return None };
         name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function))?;
-        let roles = self.settings().roles.iter().map(|(name, nodes)| NodeGroup { function: "role", name, nodes });
+        let roles = self.settings.roles.iter().map(|(name, nodes)| NodeGroup { function: "role", name, nodes });
         let regions = self.regions.iter().flat_map(|Region { name, nodes }| {
             [name.as_str(), Region::region_part(name)].map(|name| NodeGroup { function: "region", name, nodes })
         });

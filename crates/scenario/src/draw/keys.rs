@@ -8,7 +8,6 @@ use crate::resolved::{keys_json, option_json, topology_json};
 use crate::stored::schema_1;
 use crate::text::latency::random_duration_json;
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, OptionType, OptionValue};
@@ -81,8 +80,8 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     }
     let paths: Vec<String> = generating_populations(plan).map(|(index, _)| format!("workload.clients[{index}].keys")).collect();
     // Ranges of keys that lie side by side would come to overlap.
-    let has_ranges = plan.settings().first_keys.values().any(|first| *first > 0);
-    if !paths.is_empty() && !has_ranges && Writes::of(plan.settings()).fresh_populations.is_empty() {
+    let has_ranges = plan.settings.first_keys.values().any(|first| *first > 0);
+    if !paths.is_empty() && !has_ranges && plan.settings.writes.fresh_populations.is_empty() {
         keys.push(DrawableKey { paths, ..key(KEYS.to_string(), Kind::Keys, true) });
     }
     keys

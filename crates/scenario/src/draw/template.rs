@@ -12,7 +12,6 @@ use crate::resolved::option_json;
 use crate::text::Errors;
 use crate::text::edit::{EditableKey, edit_plan};
 use quorate_engine::Roles;
-use quorate_engine::workload::writes::Writes;
 use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
@@ -123,7 +122,7 @@ impl Template {
         let edited = match &stage.plan {
             Err(errors) if stage.layout.is_none() && !may_be_mended(errors) => return None,
             // New fresh keys would begin above the keys of the clients.
-            Ok(plan) if !has_recording(plan) && Writes::of(plan.settings()) == Writes::of(base.settings()) => {
+            Ok(plan) if !has_recording(plan) && plan.settings.writes == base.settings.writes => {
                 edit_plan(plan.clone(), &direct).filter(|edited| layout(edited) == layout(plan))
             }
             _ => None,
@@ -184,7 +183,7 @@ fn option_path(plan: &Plan, option: &str) -> Vec<Step> {
 }
 
 fn has_recording(plan: &Plan) -> bool {
-    plan.trace.is_some() || !plan.settings().request_traces.is_empty()
+    plan.trace.is_some() || !plan.settings.request_traces.is_empty()
 }
 
 /// Whether one edit lies within the value of another, so that their order matters.

@@ -6,7 +6,6 @@ use crate::numbers::{count_with_noun, format_count};
 use crate::omissions::{Limit, Omission};
 use crate::reading::Reading;
 use quorate_engine::NodeId;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::events::{EventValues, Query};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{SECOND, Time, seconds};
@@ -38,7 +37,7 @@ pub enum Missing {
 
 /// Whether the run cannot tell when its updates reached a replica.
 pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
-    outcome.additions().headlines.as_ref().and_then(|data| data.waits.as_ref()).is_some_and(|waits| waits.unseen.median)
+    outcome.headlines.as_ref().and_then(|data| data.waits.as_ref()).is_some_and(|waits| waits.unseen.median)
 }
 
 impl EventMeasure {

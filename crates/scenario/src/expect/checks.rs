@@ -3,7 +3,6 @@
 use super::RunResults;
 use crate::metrics::Trait;
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_harness::compat::verdict_text::finding_behind;
 use quorate_harness::hosted::{HANDLERS_RETURN, YIELDS};
 use quorate_harness::judge::{Finding, Status};
@@ -88,6 +87,6 @@ pub fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Op
     }
     let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten()?;
     let finding = finding_in(run, CONVERGES.name)?;
-    let is_premature = matches!(verdict, Verdict::Unknown(_)) && (is_of_program || finding.additions().needs_quiet_clients);
+    let is_premature = matches!(verdict, Verdict::Unknown(_)) && (is_of_program || finding.needs_quiet_clients);
     verdict.evidence().lines().next().filter(|_| is_premature)
 }

@@ -20,7 +20,6 @@ use crate::expect::{MetricRef, MetricSource};
 use crate::plan::{Plan, PlanScope};
 use fault_periods::{FaultPeriods, fault_periods};
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::monitoring::{Monitoring, Sample};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};
@@ -58,7 +57,7 @@ pub struct SampledRun<'r> {
 
 impl<'r> SampledRun<'r> {
     pub fn samples(&self) -> &'r [Sample] {
-        &self.outcome.additions().samples
+        &self.outcome.samples
     }
 
     pub(crate) fn end(&self) -> Time {

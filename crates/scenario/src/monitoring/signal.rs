@@ -9,7 +9,6 @@ use crate::metrics::Unit;
 use crate::numbers::format_value;
 use quorate_engine::MessagePurpose;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::internal::sampled_retries;
 use quorate_engine::monitoring::Sample;
 use quorate_engine::time::SECOND;
 
@@ -200,7 +199,7 @@ impl Source {
             }
             Source::Observed { role: Some(role), .. } => {
                 let mut observed = run.samples().iter().flat_map(|sample| &sample.observed);
-                run.plan.settings().roles.get(role).is_some() || observed.any(|values| values.role == *role)
+                run.plan.settings.roles.get(role).is_some() || observed.any(|values| values.role == *role)
             }
             _ => true,
         }
@@ -210,7 +209,7 @@ impl Source {
         match self {
             Source::Field(field) => Total::of_value(field(sample)),
             Source::Traffic(filter) => {
-                let (kinds, retries) = (run.outcome.ledger.kinds().iter().zip(&sample.traffic), sampled_retries(sample));
+                let (kinds, retries) = (run.outcome.ledger.kinds().iter().zip(&sample.traffic), &sample.retried);
                 let amounts = kinds
                     .enumerate()
                     .map(|(index, (kind, all))| filter.amount(kind, all.sent, all.bytes, retries.of_kind(index)));

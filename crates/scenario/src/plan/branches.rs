@@ -6,12 +6,12 @@ use quorate_engine::setup::Branch;
 impl Plan {
     /// The value of the key `branches`, in order of time.
     pub fn branches(&self) -> &[Branch] {
-        &self.settings().branches
+        &self.settings.branches
     }
 
     /// Replaces the branches. Their times must be strictly ascending.
     pub fn set_branches(&mut self, branches: Vec<Branch>) {
-        self.settings_mut().branches = branches;
+        self.settings.branches = branches;
     }
 }
 

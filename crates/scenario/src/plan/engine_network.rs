@@ -3,7 +3,6 @@
 
 use super::network::{ChangeKind, LinkSelection, MatrixIndices, NetworkPlan, NodeSelection, Region};
 use super::shared_links::{SharedBandwidths, SitePair};
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::setup::{Link, Network, NetworkChange, ScheduledChange};
@@ -14,7 +13,7 @@ pub const DEFAULT_CLASS: &str = "plain";
 /// The link classes of nodes in regions, from nearest to farthest.
 pub const REGION_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-regions"];
 
-/// Groups the nodes into sites and builds the link between each pair of sites. Adds the `shared` links to `bottlenecks`.
+/// Groups the nodes into sites and builds the link between each pair of sites.
 ///
 /// # Errors
 /// Fails if there are too many distinct links, or if an entry of `[[network.links]]` has no effect.
@@ -23,7 +22,6 @@ pub(crate) fn engine_network(
     regions: &[Region],
     node_count: u32,
     shared: &SharedBandwidths,
-    bottlenecks: &mut Bottlenecks,
 ) -> Result<Network, InvalidLinks> {
     let mut layout = SiteLayout::new(plan, regions, node_count);
     let changes = scheduled_changes(plan, &mut layout);
@@ -66,7 +64,7 @@ pub(crate) fn engine_network(
             pairs.extend((*shared != SharedBandwidths::default()).then(|| layout.pair(plan, key, from, to)));
         }
     }
-    shared.add_to(bottlenecks, &pairs);
+    shared.add_to(&mut network, &pairs);
     let is_entry_used = |entry: &usize| {
         plan.links[*entry].name == DEFAULT_CLASS || index_by_key.keys().any(|key| key.entry_index == Some(*entry))
     };

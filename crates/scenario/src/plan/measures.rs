@@ -58,7 +58,7 @@ impl Plan {
 
     pub fn take_samples(&mut self) {
         if self.monitoring().is_none() {
-            self.settings_mut().monitoring = Some(Monitoring::every(default_interval(self.duration)));
+            self.settings.monitoring = Some(Monitoring::every(default_interval(self.duration)));
         }
     }
 }

@@ -44,9 +44,7 @@ pub use window::Window;
 use crate::arithmetic::Quantity;
 use crate::expect::{DerivedMetric, Expectation, MetricRef, NamedMeasure, Proviso, RelativeBound, SIMULATED_TIME};
 use editing_session::EditingSession;
-use quorate_engine::actions::costs::set_expected_costs;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::deliveries::set_expected_orders;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
 use quorate_engine::monitoring::Monitoring;
@@ -105,8 +103,10 @@ pub struct Plan {
     pub regions: Vec<Region>,
     /// `[network]` as written.
     pub network: NetworkPlan,
-    /// The network for the engine. Derived from `network` and `regions`, except for its [`Network::settings`].
+    /// The network for the engine. Derived from `network` and `regions`.
     pub links: Network,
+    /// Each run starts from these settings.
+    pub settings: Settings,
     /// Processing times, inbox limits and egress bandwidths of hosts.
     pub hosts: Vec<HostGroup>,
     /// Write latencies and capacities of disks.
@@ -236,16 +236,16 @@ pub struct Ci {
 impl Plan {
     /// Each run starts from these settings.
     pub fn settings(&self) -> &Settings {
-        self.links.settings()
+        &self.links.settings
     }
 
     pub fn settings_mut(&mut self) -> &mut Settings {
-        self.links.settings_mut()
+        &mut self.links.settings
     }
 
     /// The bodies of the requests that the workload spells out.
     pub fn request_bodies(&self) -> Vec<serde_json::Value> {
-        quorate_harness::hosted::parse_bodies(&self.settings().request_bodies)
+        quorate_harness::hosted::parse_bodies(&self.settings.request_bodies)
     }
 
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
@@ -274,7 +274,8 @@ impl Plan {
             duration: self.duration,
             until: self.until,
             ties: self.ties,
-            network: self.links.clone().with_settings(self.settings_of(seed, &populations)),
+            network: self.links.clone(),
+            settings: self.settings_of(seed, &populations),
             populations,
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
@@ -312,16 +313,16 @@ impl Plan {
 
     /// The settings of the run with this seed and these populations.
     fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
-        let mut settings = self.settings().clone();
-        set_expected_costs(&mut settings, self.expected_among(self.protocol.cost_checks));
-        set_expected_orders(&mut settings, self.expected_among(self.protocol.order_checks));
+        let mut settings = self.settings.clone();
+        settings.expected_costs = self.expected_among(self.protocol.cost_checks);
+        settings.expected_orders = self.expected_among(self.protocol.order_checks);
         settings.withholds_freed_records |= self.is_swarm();
         // The engine meters the queues within the window. Signatures queue in any scenario.
         if !populations.is_empty() || self.workload.len() > 1 {
             settings.metered_periods = self.window(populations, |_| None).periods;
         }
         // A seed uses only some triggered patterns, or the preset. They belong to `nemesis`, so a plan without one has neither.
-        if let Some(reactive) = &self.settings().nemesis {
+        if let Some(reactive) = &self.settings.nemesis {
             settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
             let branches = self.branches();
             settings.faults_before_branches = (0..branches.len()).map(|count| self.faults_of(seed, &branches[..count])).collect();
@@ -377,14 +378,14 @@ impl Plan {
     }
 
     pub fn monitoring(&self) -> Option<&Monitoring> {
-        self.settings().monitoring.as_ref()
+        self.settings.monitoring.as_ref()
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.
     pub fn has_only_listed_requests(&self) -> bool {
         let is_listed =
             |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
-        !self.settings().request_bodies.is_empty() && self.populations.iter().all(is_listed)
+        !self.settings.request_bodies.is_empty() && self.populations.iter().all(is_listed)
     }
 
     /// Whether the program is asked for a state that must converge.
@@ -412,9 +413,8 @@ impl Plan {
 
     /// Reuses the sampling tables of the distributions that `other` has too, because building them takes longer than a short run.
     pub fn share_sampling_tables(&mut self, other: &Plan) {
-        let links = other.links.clone().with_settings(self.settings().clone());
-        if self.links == links {
-            self.links = links;
+        if self.links == other.links {
+            self.links = other.links.clone();
         }
         if self.disks == other.disks {
             self.disks = other.disks.clone();
@@ -445,7 +445,7 @@ impl Plan {
     /// The faults of the nemesis's timed patterns in the run with this seed and these branches, in order of time.
     pub fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
         let Some(nemesis) = &self.nemesis else { return Vec::new() };
-        if self.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
+        if self.settings.nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
             return Vec::new();
         }
         let context = NemesisContext {

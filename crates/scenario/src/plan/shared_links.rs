@@ -1,9 +1,8 @@
 //! Decides which pairs of nodes share a link.
 
 use super::network::{LinkEntry, Region};
-use quorate_engine::bottlenecks::{Bottlenecks, SharedLink};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::setup::Bandwidth;
+use quorate_engine::setup::{Bandwidth, Network, SharedLink};
 
 /// The shared bandwidths as a scenario writes them.
 #[derive(Clone, PartialEq, Default, Debug)]
@@ -22,16 +21,16 @@ pub(super) struct SitePair<'a> {
 
 impl SharedBandwidths {
     /// `pairs` are in the order of the engine's matrix of sites.
-    pub(super) fn add_to(&self, bottlenecks: &mut Bottlenecks, pairs: &[SitePair<'_>]) {
+    pub(super) fn add_to(&self, network: &mut Network, pairs: &[SitePair<'_>]) {
         let mut indices = ChunkMap::new();
         for pair in pairs {
             let index = self.link_of(pair).map(|link| {
                 *indices.entry(link.name.clone()).or_insert_with(|| {
-                    bottlenecks.shared_links.push(link);
-                    bottlenecks.shared_links.len() as u32 - 1
+                    network.shared_links.push(link);
+                    network.shared_links.len() as u32 - 1
                 })
             });
-            bottlenecks.shared_between.push(index);
+            network.shared_between.push(index);
         }
     }
 

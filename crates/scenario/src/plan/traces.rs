@@ -15,7 +15,7 @@ pub(crate) const VALUE_BYTES_MAX: u32 = 4 << 20;
 impl Plan {
     pub(crate) fn set_request_trace(&mut self, population_index: usize, trace: RequestTrace) {
         let number = self.populations[population_index].population.number;
-        self.settings_mut().request_traces.insert(number, Arc::new(trace));
+        self.settings.request_traces.insert(number, Arc::new(trace));
     }
 
     /// Changes the paths by which [`Plan::to_json`] refers to the files of long traces.
@@ -30,7 +30,7 @@ impl Plan {
     }
 
     pub fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
-        self.settings().request_trace(population).map(Arc::as_ref)
+        self.settings.request_trace(population).map(Arc::as_ref)
     }
 
     /// The number of rows of the population's trace that are due before it stops; 0 without a trace.

@@ -1,8 +1,8 @@
 //! Defines the measurement window: the time in which clients are active, without the warm-up and the cool-down.
 
 use super::Plan;
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::meter::{MeteredPeriod, WindowMargins};
+use quorate_engine::setup::HostGroup;
 use quorate_engine::setup::Population;
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
@@ -49,7 +49,7 @@ impl Plan {
 
     /// The section `[window]`, if the scenario has one.
     pub fn window_margins(&self) -> Option<WindowMargins> {
-        self.settings().window
+        self.settings.window
     }
 
     /// The window of a run with these populations. `finished_at` takes the index of a population, and returns when it reached its
@@ -73,7 +73,12 @@ impl Plan {
     pub fn has_queues(&self) -> bool {
         self.hosts.iter().any(|hosts| hosts.service.is_some() || hosts.egress.is_some())
             || self.links.links.iter().any(|link| link.bandwidth.is_some())
-            || Bottlenecks::of(self.settings()).may_delay_messages()
+            || self.limits_transfers()
+    }
+
+    /// Whether the scenario has a shared link, or hosts that [limit transfers](HostGroup::limits_transfers).
+    pub fn limits_transfers(&self) -> bool {
+        !self.links.shared_links.is_empty() || self.hosts.iter().any(HostGroup::limits_transfers)
     }
 }
 

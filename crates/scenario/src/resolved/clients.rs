@@ -10,7 +10,6 @@ use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Settings;
 use quorate_engine::time::format_duration;
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, ClientOperation, KeyDistribution, ListedOperation, LoadModel, Population};
 use serde_json::{Value, json};
 
@@ -47,7 +46,7 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         LoadModel::Closed { think_time } => table.with("think", random_duration_json(think_time)),
         LoadModel::Listed { .. } => table,
     };
-    let is_fresh = Writes::of(settings).fresh_populations.contains(&population.number);
+    let is_fresh = settings.writes.fresh_populations.contains(&population.number);
     let keys = if is_fresh { "fresh".into() } else { keys_json(&population.keys, settings.first_key(population)) };
     table
         .with_some("trace", trace.map(|trace| trace_json(trace)))

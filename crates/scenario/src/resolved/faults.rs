@@ -134,17 +134,13 @@ fn degradation_json(target: Option<&DynamicTarget>, degradation: &Degradation) -
 }
 
 pub(super) fn behaviour_json(behaviour: &Behaviour) -> Value {
-    if let Some(period) = behaviour.as_twins() {
-        return json!({ "twins": format_duration(period) });
-    }
-    if let Some(probability) = behaviour.as_falsifying() {
-        return json!({ "falsifying": probability.to_f64() });
-    }
     match behaviour {
         Behaviour::Silent | Behaviour::Equivocating => behaviour.name().into(),
         Behaviour::Delaying(by) => json!({ "delaying": random_duration_json(by) }),
         Behaviour::Replaying(probability) => json!({ "replaying": probability.to_f64() }),
         Behaviour::Forging(probability) => json!({ "forging": probability.to_f64() }),
+        Behaviour::Twins(period) => json!({ "twins": format_duration(*period) }),
+        Behaviour::Falsifying(probability) => json!({ "falsifying": probability.to_f64() }),
     }
 }
 

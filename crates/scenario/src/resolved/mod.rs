@@ -14,7 +14,6 @@ use crate::arithmetic::{Dimension, Quantity};
 use crate::plan::{Draws, fresh_keys};
 use crate::plan::{OperationEntry, Plan, body_of};
 use crate::text::divisions::needs_lists;
-use crate::text::explore::bounds_of;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
 use crate::text::schema::improved::{IMPROVED_KEYS, hide_old_defaults};
@@ -23,12 +22,9 @@ use crate::text::schema::{declared::Declared, section::Section, workload::WORKLO
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::float_to_rational;
 pub(crate) use clients::keys_json;
-use quorate_engine::bottlenecks::{Bottlenecks, TimePerByte};
 use quorate_engine::id::NodeSet;
 use quorate_engine::monitoring::Monitoring;
-use quorate_engine::named_steps::NamedStep;
-use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings};
-use quorate_engine::state::initial::Initial;
+use quorate_engine::setup::{HostGroup, OverflowPolicy, TimePerByte};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, TextEdit};
@@ -128,7 +124,7 @@ impl Plan {
 
     /// Serializes the plan as a valid scenario, with all defaults filled in and the keys in a fixed order.
     pub fn to_json(&self) -> Value {
-        let settings = self.settings();
+        let settings = &self.settings;
         let expect: Map<String, Value> =
             self.written_expectations().into_iter().map(|(name, text)| (name, text.into())).collect();
         let schema = self.schema;
@@ -146,11 +142,11 @@ impl Plan {
             .with_entries("regions", named_sets_json(regions, self.nodes))
             .with_entries("roles", named_sets_json(settings.roles.iter().collect(), self.nodes))
             .with("network", network::network_json(self))
-            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, |group| hosts_json(group, settings))
+            .with_groups("hosts", &self.hosts, self.nodes, |group| &group.nodes, hosts_json)
             .with_groups("disks", &self.disks, self.nodes, |group| &group.nodes, |group| JsonTable(DISKS.write(group)))
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, |group| JsonTable(CLOCKS.write(group)))
-            .with_some("initial", Initial::of(settings).map(steering::initial_json))
-            .with_items("steps", NamedStep::all(settings).iter().map(steering::step_json))
+            .with_some("initial", settings.initial.as_ref().map(steering::initial_json))
+            .with_items("steps", settings.steps.iter().map(steering::step_json))
             .with("faults", faults::faults_json(self))
             .with_some(
                 "nemesis",
@@ -162,7 +158,7 @@ impl Plan {
             .with_some("monitoring", self.monitoring().map(monitoring_json))
             .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(|rule| ALERT.write(rule)))
             .with_some("schedule", schedule::schedule_json(&self.schedule, settings, self.nodes))
-            .with_some("explore", settings.search_bounds.map(|_| EXPLORE.write(&bounds_of(settings))))
+            .with_some("explore", settings.exploration.as_ref().map(|exploration| EXPLORE.write(exploration)))
             .with_entries("measures", self.measures.iter().map(|measure| (&measure.name, json!(measure.text))))
             .with("expect", expect)
             .with_some("judge-histories", self.only_measures.then_some(false))
@@ -228,10 +224,9 @@ fn monitoring_json(monitoring: &Monitoring) -> JsonTable {
     JsonTable::default().with("interval", format_duration(monitoring.interval)).with_entries("metrics", metrics)
 }
 
-fn hosts_json(hosts: &HostGroup, settings: &Settings) -> JsonTable {
-    let by_kind = settings.services_by_kind.iter().filter(|entry| entry.nodes == hosts.nodes);
+fn hosts_json(hosts: &HostGroup) -> JsonTable {
+    let by_kind = hosts.services_by_kind.iter();
     let by_kind = by_kind.map(|entry| (entry.kind, entry.service.as_ref().map_or(IMMEDIATE.into(), random_duration_json)));
-    let limits = Bottlenecks::of(settings).of_hosts(&hosts.nodes).cloned().unwrap_or_default();
     let per_byte_json = |time: TimePerByte| match time.picoseconds % 1_000 {
         0 => format_duration(time.picoseconds / 1_000),
         _ => format!("{}ns", time.picoseconds as f64 / 1e3),
@@ -239,13 +234,13 @@ fn hosts_json(hosts: &HostGroup, settings: &Settings) -> JsonTable {
     JsonTable::default()
         .with_some("service", hosts.service.as_ref().map(random_duration_json))
         .with_entries(SERVICE_BY_KIND, by_kind)
-        .with_some("service-per-byte", limits.service_per_byte.map(per_byte_json))
-        .with_some("send", limits.send.as_ref().map(random_duration_json))
-        .with_some("send-per-byte", limits.send_per_byte.map(per_byte_json))
+        .with_some("service-per-byte", hosts.service_per_byte.map(per_byte_json))
+        .with_some("send", hosts.send.as_ref().map(random_duration_json))
+        .with_some("send-per-byte", hosts.send_per_byte.map(per_byte_json))
         .with_some("inbox", hosts.inbox)
         .with_some("overflow", hosts.inbox.map(|_| overflow_json(hosts.overflow)))
         .with_some("egress", hosts.egress.as_ref().map(bandwidth_json))
-        .with_some("ingress", limits.ingress.as_ref().map(bandwidth_json))
+        .with_some("ingress", hosts.ingress.as_ref().map(bandwidth_json))
 }
 
 fn overflow_json(overflow: OverflowPolicy) -> Value {
@@ -283,8 +278,8 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
-    let (bodies, settings) = (&plan.request_bodies(), plan.settings());
-    let writes = Writes::of(settings);
+    let (bodies, settings) = (&plan.request_bodies(), &plan.settings);
+    let writes = &settings.writes;
     let has_fresh_keys = !writes.planned_fresh_keys.is_empty() || !writes.fresh_populations.is_empty();
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks

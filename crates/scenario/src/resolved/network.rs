@@ -6,14 +6,13 @@ use crate::plan::{ChangeEntry, ChangeKind, LinkEntry, LinkSelection, Matrix, Net
 use crate::text::latency::{latency_json, random_duration_json};
 use crate::text::network::bandwidth_json;
 use crate::text::schema::network::{LINKS, NETWORK_SECTION};
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Settings;
 use quorate_engine::time::format_duration;
 use serde_json::{Value, json};
 
 pub(super) fn network_json(plan: &Plan) -> JsonTable {
-    let (network, settings, shared) = (&plan.network, plan.settings(), &plan.shared_bandwidths);
+    let (network, settings, shared) = (&plan.network, &plan.settings, &plan.shared_bandwidths);
     let entry_json = |entry: &LinkEntry| {
         link_entry_json(entry, settings).with_some("shared-bandwidth", shared.by_name.get(&entry.name).map(bandwidth_json))
     };
@@ -21,7 +20,7 @@ pub(super) fn network_json(plan: &Plan) -> JsonTable {
     JsonTable::default()
         .with("topology", topology_json(topology))
         // Shrinking may have removed the packets or the regions.
-        .with_some("loss-per", (Bottlenecks::of(settings).loses_packets && network.has_packets()).then_some("packet"))
+        .with_some("loss-per", (plan.links.loses_packets && network.has_packets()).then_some("packet"))
         .with_some("region-bandwidth", shared.between_regions.as_ref().filter(|_| !plan.regions.is_empty()).map(bandwidth_json))
         .with_entries("delay-by-kind", settings.delays_by_kind.iter().map(|(kind, delay)| (kind, random_duration_json(delay))))
         .with_some("matrix", matrix.as_ref().map(matrix_json))

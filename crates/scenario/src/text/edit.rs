@@ -11,8 +11,7 @@ use super::with_empty_context;
 use super::workload::check_operation_count;
 use crate::document::Step;
 use crate::plan::{Plan, engine_network};
-use quorate_engine::bottlenecks::Bottlenecks;
-use quorate_engine::workload::writes::Writes;
+use quorate_engine::setup::Network;
 use quorate_harness::options::Field;
 use serde_json::{Value, json};
 
@@ -56,10 +55,8 @@ pub(crate) fn edit_plan(mut plan: Plan, edits: &[(EditableKey, &Value)]) -> Opti
         }
     }
     if edits.iter().any(|(key, _)| matches!(key, EditableKey::Network(name) if *name != "ordered")) {
-        // The shared links depend only on the sites, so those in the settings stay valid.
-        let shared = &plan.shared_bandwidths;
-        let links = engine_network(&plan.network, &plan.regions, plan.nodes, shared, &mut Bottlenecks::default()).ok()?;
-        plan.links = links.with_settings(plan.settings().clone());
+        let links = engine_network(&plan.network, &plan.regions, plan.nodes, &plan.shared_bandwidths).ok()?;
+        plan.links = Network { loses_packets: plan.links.loses_packets, ..links };
     }
     let rtt = client_rtt(&plan.network);
     let estimates = plan.populations.iter().map(|entry| estimate_operations(&entry.population, None, rtt));
@@ -76,7 +73,7 @@ fn edit_network(plan: &mut Plan, key: &str, table: &SpannedValue<'_>) -> Option<
         // Changes of links are validated against the topology.
         "topology" if !plan.network.changes.is_empty() => return None,
         "topology" => plan.network.topology = parse_topology(&table.get(key)?, plan.nodes).ok()?.0,
-        "ordered" => NETWORK_SECTION.settings().read_key(key, table, plan.settings_mut()).ok()?,
+        "ordered" => NETWORK_SECTION.settings().read_key(key, table, &mut plan.settings).ok()?,
         _ => NETWORK_SECTION.read_key(key, table, &mut plan.network).ok()?,
     }
     Some(())
@@ -84,8 +81,8 @@ fn edit_network(plan: &mut Plan, key: &str, table: &SpannedValue<'_>) -> Option<
 
 fn edit_clients(plan: &mut Plan, index: usize, key: &str, table: &SpannedValue<'_>) -> Option<()> {
     let number = plan.populations.get(index)?.population.number;
-    let settings = plan.settings();
-    if key == "keys" && (settings.first_keys.contains_key(&number) || Writes::of(settings).fresh_populations.contains(&number)) {
+    let settings = &plan.settings;
+    if key == "keys" && (settings.first_keys.contains_key(&number) || settings.writes.fresh_populations.contains(&number)) {
         return None;
     }
     edit_population(&mut plan.populations[index].population, key, table, plan.nodes, plan.duration)

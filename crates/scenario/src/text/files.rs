@@ -88,7 +88,7 @@ impl Files {
 
     /// What is needed to parse the result of [`crate::plan::Plan::to_json`].
     pub fn of_plan(plan: &crate::plan::Plan) -> Files {
-        Files { traces: plan.settings().request_traces.values().cloned().collect(), ..Files::default() }
+        Files { traces: plan.settings.request_traces.values().cloned().collect(), ..Files::default() }
     }
 }
 

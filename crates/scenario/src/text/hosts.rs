@@ -11,10 +11,9 @@ use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use crate::suggest::nearest;
 use crate::units::{quoted, to_thousandths};
-use quorate_engine::bottlenecks::{Bottlenecks, HostLimits, TimePerByte};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::setup::{HostGroup, KindService, OverflowPolicy, Settings};
+use quorate_engine::setup::{HostGroup, KindService, OverflowPolicy, TimePerByte};
 
 pub(crate) const SERVICE_BY_KIND: &str = "service-by-kind";
 
@@ -43,36 +42,6 @@ pub(crate) fn parse_node_groups<T>(
     groups
 }
 
-/// Parses the groups of hosts, and adds their service times by kind and their further limits to `settings`.
-pub(crate) fn parse_hosts(
-    section: Option<SpannedValue<'_>>,
-    cluster: &Cluster<'_>,
-    settings: &mut Settings,
-    problems: &mut Problems,
-) -> Vec<HostGroup> {
-    let parse_group = |value: &SpannedValue<'_>, nodes: NodeSet| {
-        let services = value.optional(SERVICE_BY_KIND, |table| parse_kind_services(table, &nodes, cluster))?.unwrap_or_default();
-        let limits = parse_limits(value, &nodes)?;
-        Ok((parse_host_group(value, nodes, &services, &limits)?, services, limits))
-    };
-    let (hosts, services, mut limits): (Vec<_>, Vec<_>, Vec<_>) =
-        parse_node_groups(section, cluster, problems, parse_group).into_iter().collect();
-    settings.services_by_kind = services.concat();
-    limits.retain(|limits| limits.has_processor_time() || limits.ingress.is_some());
-    Bottlenecks::of_mut(settings).hosts = limits;
-    hosts
-}
-
-fn parse_limits(value: &SpannedValue<'_>, nodes: &NodeSet) -> ParseResult<HostLimits> {
-    Ok(HostLimits {
-        nodes: nodes.clone(),
-        send: value.optional("send", parse_random_duration)?,
-        send_per_byte: value.optional("send-per-byte", parse_time_per_byte)?,
-        service_per_byte: value.optional("service-per-byte", parse_time_per_byte)?,
-        ingress: value.optional("ingress", parse_bandwidth)?,
-    })
-}
-
 /// Unlike other durations, this one may have thousandths of a nanosecond.
 fn parse_time_per_byte(value: &SpannedValue<'_>) -> ParseResult<TimePerByte> {
     if value.text().map_or(true, |text| text.ends_with("/B")) {
@@ -87,7 +56,7 @@ fn parse_time_per_byte(value: &SpannedValue<'_>) -> ParseResult<TimePerByte> {
     picoseconds.map(|picoseconds| TimePerByte { picoseconds }).ok_or_else(problem)
 }
 
-fn parse_kind_services(table: &SpannedValue<'_>, nodes: &NodeSet, cluster: &Cluster<'_>) -> ParseResult<Vec<KindService>> {
+fn parse_kind_services(table: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Vec<KindService>> {
     let parse_entry = |(name, value): (&str, SpannedValue<'_>)| {
         let kind = parse_message_kind(name, &value, cluster, &[KindService::CLIENT_REQUEST])?;
         let service = match value.text() {
@@ -97,22 +66,25 @@ fn parse_kind_services(table: &SpannedValue<'_>, nodes: &NodeSet, cluster: &Clus
             }
             _ => Some(parse_free_form_duration(&value)?),
         };
-        Ok(KindService::new(nodes.clone(), kind, service))
+        Ok(KindService { kind, service })
     };
     table.entries().map(parse_entry).collect()
 }
 
-fn parse_host_group(
-    value: &SpannedValue<'_>,
-    nodes: NodeSet,
-    by_kind: &[KindService],
-    limits: &HostLimits,
-) -> ParseResult<HostGroup> {
+pub(crate) fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet, cluster: &Cluster<'_>) -> ParseResult<HostGroup> {
+    let hosts = HostGroup {
+        services_by_kind: value.optional(SERVICE_BY_KIND, |table| parse_kind_services(table, cluster))?.unwrap_or_default(),
+        send: value.optional("send", parse_random_duration)?,
+        send_per_byte: value.optional("send-per-byte", parse_time_per_byte)?,
+        service_per_byte: value.optional("service-per-byte", parse_time_per_byte)?,
+        ingress: value.optional("ingress", parse_bandwidth)?,
+        ..HostGroup::plain(nodes)
+    };
     // If any work takes time, all messages queue.
-    let zero =
-        (limits.has_processor_time() || by_kind.iter().any(|kind| kind.service.is_some())).then(|| RandomDuration::constant(0));
+    let takes_time = hosts.has_transfer_time() || hosts.services_by_kind.iter().any(|kind| kind.service.is_some());
+    let zero = takes_time.then(|| RandomDuration::constant(0));
     let service = value.optional("service", parse_random_duration)?.or(zero);
-    if service.is_none() && !by_kind.is_empty() {
+    if service.is_none() && !hosts.services_by_kind.is_empty() {
         let message = "every message is immediate without a processing time; add service = \"50us\"";
         return Err(value.problem_at(SERVICE_BY_KIND, message));
     }
@@ -122,10 +94,10 @@ fn parse_host_group(
     let inbox = value.optional("inbox", |inbox| inbox.integer(1..=u32::MAX))?;
     let overflow = parse_overflow(value)?;
     let egress = value.optional("egress", parse_bandwidth)?;
-    if service.is_none() && egress.is_none() && limits.ingress.is_none() {
+    if service.is_none() && egress.is_none() && hosts.ingress.is_none() {
         return Err(value.problem("the entry has no effect; write service = \"50us\" or egress = \"125MB/s\""));
     }
-    Ok(HostGroup { nodes, service, inbox, overflow, egress })
+    Ok(HostGroup { service, inbox, overflow, egress, ..hosts })
 }
 
 /// Parses `overflow`, the policy that a host applies when its inbox is full.

@@ -80,7 +80,7 @@ pub(crate) fn parse_settings(section: &SpannedValue<'_>, cluster: &Cluster<'_>, 
                 .add(entry.problem(format!("the entries called {name} differ in \"ordered\"; make them agree, or rename one")));
         }
         if let Some(is_ordered) = order {
-            settings = settings.with_ordered_class(&name, is_ordered);
+            settings.ordered_classes.insert(name.to_string(), is_ordered);
         }
     }
     let parse_delay = |(name, value): (&str, SpannedValue<'_>)| {

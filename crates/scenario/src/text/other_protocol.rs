@@ -27,9 +27,9 @@ pub(super) fn ignores_first_leader(root: &SpannedValue<'_>, value: &SpannedValue
 
 pub(super) fn ignore_value_size(plan: &mut Plan, root: &SpannedValue<'_>) {
     let Some(value) = root.get("workload").and_then(|workload| workload.get("value-size")) else { return };
-    if has_chosen_protocol(root) && !plan.settings().value_size.is_default() && !counts_values(plan) {
+    if has_chosen_protocol(root) && !plan.settings.value_size.is_default() && !counts_values(plan) {
         value.warn(&format!("{} ignores this key, because it carries no values that can have a size", plan.protocol.name));
-        plan.settings_mut().value_size = ValueSize::default();
+        plan.settings.value_size = ValueSize::default();
     }
 }
 

@@ -8,7 +8,7 @@ use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
 use super::expectations::Questions;
 use super::explore::parse_explore;
-use super::hosts::{parse_hosts, parse_node_groups};
+use super::hosts::{parse_host_group, parse_node_groups};
 use super::initial::parse_initial;
 use super::layout;
 use super::matrix::BuiltInMatrix;
@@ -26,11 +26,9 @@ use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Ci, DataFiles, Memo, Plan, Region, engine_network};
-use quorate_engine::bottlenecks::Bottlenecks;
-use quorate_engine::named_steps::NamedStep;
+use quorate_engine::setup::Network;
+use quorate_engine::setup::Settings;
 use quorate_engine::setup::{StopCondition, TieBreak};
-use quorate_engine::state::initial::Initial;
-use quorate_engine::workload::writes::Writes;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::{Footprint, Protocol};
 
@@ -84,9 +82,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let settings = network::parse_settings(&root.table_or_empty("network"), &cluster, problems);
     let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
     let window = root.get("window").map(|window| WINDOW.read_all(&window, Default::default(), problems));
-    let mut settings = settings.with_window(window).with_roles(roles.clone());
+    let mut settings = Settings { window, roles: roles.clone(), ..settings };
     settings.regions = regions.iter().map(|zone| (Region::region_part(&zone.name).to_string(), zone.nodes.clone())).collect();
-    let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
+    let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, |value, nodes| parse_host_group(value, nodes, &cluster));
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let section = root.get("workload").map(|section| section.with_bodies(&bodies));
@@ -95,7 +93,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     protocol.iter().for_each(|choice| super::own_requests::weigh_operations(root, choice, &mut populations));
     settings.contacts = contacts;
     settings.request_bodies = bodies.as_slice().into();
-    *Writes::of_mut(&mut settings) = writes;
+    settings.writes = writes;
     settings.first_keys = population_settings.first_keys;
     settings.request_traces = population_settings.traces;
     settings.one_at_a_time =
@@ -112,12 +110,12 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
     settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
-    (settings.search_bounds, settings.exploration) = root.get("explore").map(|table| parse_explore(&table, problems)).unzip();
+    settings.exploration = root.get("explore").map(|table| parse_explore(&table, problems));
     let steps = root.list_at("steps").iter().filter_map(|entry| problems.record(parse_step(entry, &cluster, duration))).collect();
-    NamedStep::set(&mut settings, steps);
+    settings.steps = steps;
     let initial =
         cluster.protocol.and_then(|entry| problems.optional(root, "initial", |section| parse_initial(section, entry, nodes)));
-    Initial::set(&mut settings, initial.flatten());
+    settings.initial = initial.flatten();
     let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
@@ -130,10 +128,10 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         rtt: network.rtt(),
         duration,
     };
-    let (section, bottlenecks) = (root.table_or_empty("network"), Bottlenecks::of_mut(&mut settings));
-    bottlenecks.loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
+    let section = root.table_or_empty("network");
+    let loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
     let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
-    let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths, bottlenecks);
+    let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths);
     let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
     settings.monitoring = parse_monitoring(root, scope, duration, problems);
     let questions = Questions::parse(root, scope, changed, problems);
@@ -142,7 +140,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         return None;
     }
     let (mut workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref());
-    crate::plan::fresh_keys::assign(&mut workload, Writes::of(&settings));
+    crate::plan::fresh_keys::assign(&mut workload, &settings.writes);
     let plan = Plan {
         name: name?,
         duration,
@@ -154,7 +152,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         parameters: root.context.parameters.to_list(),
         clients,
         populations,
-        links: engine_network?.with_settings(settings),
+        links: Network { loses_packets, ..engine_network? },
+        settings,
         regions,
         network,
         hosts,

@@ -27,7 +27,7 @@ pub(super) fn add_protocol_settings(
     let first_leader =
         root.get(FIRST_LEADER).filter(is_used).and_then(|value| problems.record(parse_first_leader(&value, cluster)));
     let settings = WORKLOAD.settings().read_all(&root.table_or_empty("workload"), settings, problems);
-    TOP_LEVEL.settings().read_all(root, settings.with_first_leader(first_leader), problems)
+    TOP_LEVEL.settings().read_all(root, Settings { first_leader, ..settings }, problems)
 }
 
 fn parse_first_leader(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeId> {

@@ -16,8 +16,6 @@ use crate::terminal::{
 };
 use indicatif::ProgressBar;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
-use quorate_engine::named_steps::NamedStep;
-use quorate_engine::state::initial::Initial;
 use quorate_engine::time::{Time, format_duration};
 use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::explore::moment::starting_at;
@@ -113,14 +111,14 @@ pub(crate) fn explore_scenario(loader: &Loader, flags: &ExploreFlags) -> Result<
 fn describe_start(plan: &Plan, flags: &ExploreFlags) -> String {
     let mut text = String::new();
     let has_faults = !plan.faults.is_empty() || plan.nemesis.is_some();
-    if let (Some(at), Some(initial)) = (flags.from, Initial::of(plan.settings())) {
+    if let (Some(at), Some(initial)) = (flags.from, plan.settings.initial.as_ref()) {
         text += &format!("All nodes restart from their disks as of {}, with no message in flight:\n", Time(at));
         initial
             .by_node
             .iter()
             .for_each(|(node, state)| append_wrapped(&mut text, &format!("  {node}: "), &format!("{state:.20}")));
         text.push('\n');
-    } else if flags.outcomes.is_some() && has_faults || !NamedStep::all(plan.settings()).is_empty() {
+    } else if flags.outcomes.is_some() && has_faults || !plan.settings.steps.is_empty() {
         text += "The search ignores the scenario's faults and steps; see --from and --crashes.\n\n";
     }
     text

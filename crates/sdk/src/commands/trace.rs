@@ -212,7 +212,7 @@ fn export_spans(trace: &Trace, run_info: &RunInfo, report: &RunReport<'_>, epoch
             "note: the spans end at {end} and omit {count} events; choose a part with --from and --until\n"
         ));
     }
-    let spans = otlp::export(trace, run_info, &report.plan.settings().roles, report.outcome.digest, epoch);
+    let spans = otlp::export(trace, run_info, &report.plan.settings.roles, report.outcome.digest, epoch);
     let reason = "--to otlp: no recorded event belongs to a client's operation; --to chrome shows all events";
     let spans = spans.ok_or_else(|| CliError::Input(reason.to_string()))?;
     size_warning(spans.len()).iter().for_each(|warning| print_to_stderr(warning));

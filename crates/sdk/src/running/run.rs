@@ -20,7 +20,6 @@ use crate::resources::parallel::stream_jobs_until;
 use crate::resources::spill;
 use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
-use quorate_engine::additions::HasAdditions;
 use quorate_lab_core::guide::Guide;
 use quorate_lab_core::internal::row_of;
 use quorate_run::describe::plan_to_toml;
@@ -185,7 +184,7 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !may_stop_early) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        let reached = report.outcome.additions().observations.marks().to_vec();
+        let reached = report.outcome.observations.marks().to_vec();
         let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
         let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values.clone());
         Ok((row_of(&report), history, reached, DiagnosisTally::of(&report), is_finding, drawn))

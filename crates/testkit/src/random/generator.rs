@@ -53,7 +53,7 @@ impl<'a> Generator<'a> {
         remove(&mut document, &["draw"]);
         document["nemesis"] = json!({ "preset": "harsh" });
         let plan = document::parse(registry, &document.to_string()).unwrap_or_else(|errors| panic!("{errors}"));
-        let preset = plan.settings().nemesis.clone().expect("the nemesis has a preset");
+        let preset = plan.settings.nemesis.clone().expect("the nemesis has a preset");
         Generator { registry, protocol, bases, preset, last_draw: None }
     }
 

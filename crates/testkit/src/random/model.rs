@@ -47,7 +47,7 @@ fn first_fault(plan: &Plan, nemesis: &ReactiveNemesis, class: FaultClass, seed: 
     let (mut setup, mut nemesis) = (Setup { duration: 1, ..plan.setup(seed) }, nemesis.clone());
     nemesis.preset.as_mut()?.without =
         FaultClass::NAMES.iter().map(|(_, other)| *other).filter(|other| *other != class).collect();
-    setup.settings_mut().nemesis = Some(nemesis);
+    setup.settings.nemesis = Some(nemesis);
     // The run of the scenario will report a panic.
     let report = catch_unwind(AssertUnwindSafe(|| (plan.protocol.run)(&plan.job(&setup, &plan.options)))).ok()?.ok()?;
     report.outcome.strikes.into_iter().next().map(|record| record.planned.fault)

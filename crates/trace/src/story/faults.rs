@@ -4,6 +4,7 @@ use super::join_names;
 use crate::node_name;
 use crate::program::replica_count;
 use crate::twins::twin_of;
+use quorate_engine::fault::Behaviour;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::format_duration;
@@ -40,7 +41,7 @@ pub(crate) fn fault_sentence(trace: &Trace, fault: &Fault) -> Option<String> {
             format!("The clocks of {} run {} % {direction}", list_nodes(nodes), ppb.unsigned_abs() as f64 / 1e7)
         }
         Fault::UsualDrift(nodes) => format!("The clocks of {} return to their normal rate", list_nodes(nodes)),
-        Fault::Byzantine(nodes, behaviour) if behaviour.as_twins().is_some() => format!(
+        Fault::Byzantine(nodes, Behaviour::Twins(_)) => format!(
             "From now on {} beside {}, with the same identity; each other node and client talks to one copy or to both",
             match join_names(nodes.iter().map(|node| node_name(trace, twin_of(node)))) {
                 twin if nodes.len() == 1 => format!("the twin {twin} runs"),

@@ -23,7 +23,6 @@ use programs::program_clauses;
 use quorate_check::visible::one_line;
 use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::events_before_fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
@@ -58,7 +57,7 @@ fn tell(
 ) -> Vec<Sentence> {
     let end = violation.map_or(trace.ended, |(at, _)| at);
     clauses.extend(trace.faults.iter().filter_map(|timed @ (at, fault)| {
-        let order = if has_programs(trace) { 0 } else { events_before_fault(trace, timed) };
+        let order = if has_programs(trace) { 0 } else { trace.events_before_fault(timed) };
         Some(Clause::standalone(*at, order, fault_sentence(trace, fault)?))
     }));
     if !has_programs(trace) {

@@ -12,7 +12,6 @@ use crate::{RunInfo, node_name};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::groups::group_in_order;
-use quorate_engine::internal::{events_before_fault, state_log};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::state::State;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind};
@@ -31,7 +30,7 @@ pub(crate) struct Step<'a> {
 }
 
 pub fn narrate_steps(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
-    if state_log(trace).is_none() {
+    if trace.state_log().is_none() {
         return narrate(trace, run_info);
     }
     let steps = split_into_steps(trace);
@@ -48,7 +47,7 @@ pub fn narrate_steps(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     let ends_told_exchange = |step: &Step<'_>| step.cause.is_some_and(|cause| is_told[cause]) && step.ends_exchange(trace);
     let marked = Vec::from_iter(steps.iter().zip(&is_told).map(|(step, is_told)| (step, *is_told || ends_told_exchange(step))));
     for run in marked.chunk_by(|one, next| !one.1 && !next.1) {
-        while let Some(fault) = faults.next_if(|fault| events_before_fault(trace, fault) <= position) {
+        while let Some(fault) = faults.next_if(|fault| trace.events_before_fault(fault) <= position) {
             story.extend(describe_fault(fault));
         }
         position += run.iter().map(|(step, _)| step.events.len()).sum::<usize>();
@@ -77,7 +76,7 @@ pub fn narrate_steps(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
 
 /// Groups of nodes, each with its state at the end of the traced period. Fields stand in where nothing is declared.
 pub fn describe_final_states(trace: &Trace) -> Vec<(String, String)> {
-    let Some(log) = state_log(trace) else { return Vec::new() };
+    let Some(log) = trace.state_log() else { return Vec::new() };
     let has_fields = log.private_stopped_at.or(known_until(trace)).is_none();
     let describe = |node: NodeId, state: &State| {
         let private = log.changes.iter().rev().find(|change| change.node == node).and_then(|change| change.private.as_ref());

@@ -18,7 +18,6 @@ use crate::states::{highlighted_roles, role_label, state_intervals, state_labels
 use crate::{RunInfo, node_name, with_reported_violations};
 use quorate_engine::collections::{ChunkMap, ChunkSet, HashMap};
 use quorate_engine::fault::Partition;
-use quorate_engine::internal::state_log;
 use quorate_engine::trace::Trace;
 use quorate_engine::{NodeId, Time};
 use serde_json::{Value, json};
@@ -165,7 +164,7 @@ pub fn further_recording(trace: &Trace, run_info: &RunInfo) -> Value {
 
 /// The instants of the opening view for whose states the budget of the trace did not suffice.
 pub fn instants_without_states(trace: &Trace, run_info: &RunInfo) -> ChunkSet<Time> {
-    let Some(known_until) = state_log(trace).and_then(|log| log.private_stopped_at.or(log.stopped_at)) else {
+    let Some(known_until) = trace.state_log().and_then(|log| log.private_stopped_at.or(log.stopped_at)) else {
         return ChunkSet::new();
     };
     let trace = &*with_reported_violations(trace, run_info);

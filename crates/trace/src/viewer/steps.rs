@@ -13,7 +13,6 @@ use crate::words::{describe_maps, describe_value, fields_of};
 use quorate_check::visible::escape_hidden;
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkSet, HashMap};
-use quorate_engine::internal::events_before_fault;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind};
 use std::ops::RangeInclusive;
 
@@ -38,7 +37,7 @@ impl Steps {
         // A last turn without a handler takes the remaining faults.
         for (index, is_told) in is_told.into_iter().chain([false]).enumerate() {
             let (events, position) = (handlers.get(index).map_or(&[][..], |handler| handler.events), of_event.len() as i64);
-            while let Some((at, fault)) = faults.next_if(|fault| events_before_fault(trace, fault) <= of_event.len()) {
+            while let Some((at, fault)) = faults.next_if(|fault| trace.events_before_fault(fault) <= of_event.len()) {
                 let Some(sentence) = fault_sentence(trace, fault) else { continue };
                 let label = if is_drawn_elsewhere(fault) { String::new() } else { format!("{fault:#}") };
                 let [kind, sentence, label] = ["fault", &sentence, &label].map(|text| texts.index_of(text));

@@ -6,7 +6,6 @@ use crate::diagram::variables::LOG;
 use crate::node_states::{changes, private_rows};
 use quorate_engine::NodeId;
 use quorate_engine::collections::{ChunkSet, HashMap};
-use quorate_engine::internal::state_log;
 use quorate_engine::state::Datum;
 use quorate_engine::trace::{StateSummary, Trace, TraceEventKind};
 use serde_json::{Value, json};
@@ -93,7 +92,7 @@ pub(super) fn recording(trace: &Trace, nodes: &ChunkSet<NodeId>, steps: &Steps) 
             }
         }
     }
-    let log = state_log(trace);
+    let log = trace.state_log();
     let ends = log.map(|log| [log.stopped_at, log.private_stopped_at.or(log.stopped_at)].map(|at| at.map(|at| at.0)));
     let periods = log.iter().flat_map(|log| &log.periods).map(|(from, until)| [from.0, until.0]);
     json!({ "rows": rows.rows, "texts": rows.texts.texts, "knownUntil": ends.unwrap_or_default(), "periods": Vec::from_iter(periods) })

@@ -98,8 +98,8 @@ impl<N: Node> Actor for Wrapped<N> {
 
 /// Returns the number of states.
 pub fn search<N: Node>(config: Config, has_reductions: bool) -> u64 {
-    let settings = Settings::default().with_exploration(has_reductions.then(Exploration::default));
-    let setup = Setup::plain(1, N::NODES.into(), 1_000_000_000, Distribution::Constant { ns: 1_000_000 }).with_settings(settings);
+    let settings = Settings { exploration: has_reductions.then(Exploration::default), ..Settings::default() };
+    let setup = Setup { settings, ..Setup::plain(1, N::NODES.into(), 1_000_000_000, Distribution::Constant { ns: 1_000_000 }) };
     let bounds = SearchBounds { depth: u32::MAX, states: u64::MAX, losses: 0, duplications: 0, crashes: 0 };
     let result = explore::<Wrapped<N>>(&setup, &config, Vec::new(), &bounds);
     assert!(result.complete, "{result:?}");

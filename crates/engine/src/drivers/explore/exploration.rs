@@ -1,14 +1,14 @@
-//! The settings and results of a search for which [`super::SearchBounds`] and [`super::SearchResult`] have no fields.
+//! The settings and results of a search.
 
-use super::Timetable;
 use super::moments::WatcherRef;
 use super::outcomes::Fixation;
+use super::{SearchBounds, Timetable};
 use crate::monitor::Violation;
 use std::fmt;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-/// Further settings of a search; see [`crate::setup::Settings::exploration`].
+/// The settings of a search; see [`crate::setup::Settings::exploration`].
 ///
 /// With these settings, a search follows the simulator more closely than without. The choices of starting nodes are enumerated.
 /// What takes no time in a run comes before everything else: a node's messages to itself, forced writes on disks without a
@@ -16,6 +16,8 @@ use std::sync::Arc;
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Exploration {
+    /// The bounds that a scenario gives its search, for the caller of [`super::explore`] to pass on.
+    pub bounds: SearchBounds,
     /// The maximum number of timers that fire on a path, including the timeouts of clients. `u32::MAX` is no limit.
     pub timers: u32,
     /// The maximum number of client operations on a path.
@@ -31,13 +33,14 @@ pub struct Exploration {
     /// Whether a crashed node may restart. Otherwise it stays down.
     pub allows_restarts: bool,
     pub supervisor: Option<SupervisorRef>,
-    pub(crate) fixation: Option<Fixation>,
+    pub fixation: Option<Fixation>,
     pub(crate) watcher: Option<WatcherRef>,
 }
 
 impl Default for Exploration {
     fn default() -> Exploration {
         Exploration {
+            bounds: SearchBounds { depth: u32::MAX, states: u64::MAX, losses: 0, duplications: 0, crashes: 0 },
             timers: u32::MAX,
             operations: u32::MAX,
             lies: 0,
@@ -72,7 +75,6 @@ pub trait Supervisor: Send + Sync + RefUnwindSafe {
     fn judge(&self, timetable: &Timetable, violation: Option<&Violation>) -> Judgement;
 
     /// Takes a sentence about what the protocol keeps the search from covering.
-    #[doc(hidden)]
     fn leave_out(&self, _gap: &str) {}
 }
 

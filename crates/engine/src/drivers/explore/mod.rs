@@ -59,7 +59,7 @@ pub fn explore<A: Actor>(
     workload: impl Into<Workload<A::Request>>,
     bounds: &SearchBounds,
 ) -> SearchResult {
-    ErasedJob::new::<A>(setup.into(), options, workload.into()).explore(bounds)
+    ErasedJob::new::<A>(setup.clone(), options, workload.into()).explore(bounds)
 }
 
 /// Replays a path that a search found. Returns the violation at the end of the path, if the violation recurs.
@@ -69,5 +69,5 @@ pub fn follow<A: Actor>(
     workload: impl Into<Workload<A::Request>>,
     path: &[PathStep],
 ) -> Option<Violation> {
-    ErasedJob::new::<A>(setup.into(), options, workload.into()).follow(path)
+    ErasedJob::new::<A>(setup.clone(), options, workload.into()).follow(path)
 }

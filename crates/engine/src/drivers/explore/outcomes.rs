@@ -1,6 +1,5 @@
 //! Ends the paths of a search for outcomes, once their outcome is fixed.
 
-use super::Exploration;
 use super::parts::{PartId, hash_of};
 use super::space::{CHECKS, FIRST_NODE, Space};
 use crate::actor::Actor;
@@ -15,10 +14,6 @@ pub enum Fixation {
     FirstLeader,
     /// Some node has a value here, other than a map or a list, which may still grow.
     Decision(StatePath),
-}
-
-pub fn end_paths_at(exploration: &mut Exploration, fixation: Option<Fixation>) {
-    exploration.fixation = fixation;
 }
 
 /// The hash of the decision in each state of a node that was asked for one.

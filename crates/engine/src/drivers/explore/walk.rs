@@ -3,11 +3,11 @@
 use super::step::{Action, PathStep, SearchWorld};
 use crate::choices::ChoiceScript;
 use crate::collections::ChunkMap;
-use crate::description::RunDescription;
 use crate::erased::ErasedJob;
 use crate::id::NodeId;
 use crate::schedule::Event;
 use crate::script::ActiveScript;
+use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::world::StepEntry;
 use std::ops::RangeInclusive;
@@ -64,7 +64,7 @@ pub(super) struct Walk {
 impl Walk {
     pub(super) fn start(job: &ErasedJob, choices: &[u64]) -> Walk {
         let mut world = job.new_world();
-        world.active_script = ActiveScript::new(&RunDescription { records: true, ..job.run.clone() });
+        world.active_script = ActiveScript::new(&Setup { records: true, ..job.run.clone() });
         let (steps, waits, writes, transfers) = (Vec::new(), Vec::new(), Vec::new(), ChunkMap::new());
         let mut walk = Walk { world, steps, transfers, waits, writes, choices: Vec::new(), generated_starts: Vec::new() };
         walk.step(PathStep { action: Action::Start, choices: choices.to_vec() }, true);

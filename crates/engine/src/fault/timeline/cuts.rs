@@ -44,7 +44,8 @@ impl LinkHistory {
 }
 
 impl FaultTimeline {
-    pub(crate) fn graphs_over_time(&self) -> impl Iterator<Item = (Time, Cow<'_, Graph>)> {
+    /// The links at the start, and after each change. Empty for a full mesh.
+    pub fn graphs_over_time(&self) -> impl Iterator<Item = (Time, Cow<'_, Graph>)> {
         [Time::ZERO].into_iter().chain(self.links.change_times()).filter_map(|at| Some((at, self.links.graph_at(at)?)))
     }
 
@@ -89,8 +90,8 @@ impl FaultTimeline {
         (0..self.node_count).map(NodeId).filter(|node| is_reached[node.index()]).collect()
     }
 
-    /// See [`crate::internal::reachability_changes`].
-    pub(crate) fn reachability_changes(&self) -> Vec<(Time, Fault)> {
+    /// The changes of the nodes, and those of [who is cut off](crate::cuts::as_cut) as partitions and heals.
+    pub fn reachability_changes(&self) -> Vec<(Time, Fault)> {
         use Fault::*;
         let mut changes: Vec<(Time, Fault)> = self.links.dead_links.iter().map(|cut| (Time::ZERO, cut.clone())).collect();
         let mut cut_ids = ChunkSet::new();

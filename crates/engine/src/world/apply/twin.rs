@@ -4,8 +4,6 @@
 use crate::actor::{Actor, Timer};
 use crate::chain::Chain;
 use crate::collections::ChunkSet;
-use crate::compat::repeats::nesting_step;
-use crate::compat::stand_aside::{HANDS_OVER, STANDS_ASIDE};
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -27,12 +25,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             match effect {
                 Effect::Send(to, message) => self.send_as_twin(id, to, chain.extended(), message),
                 Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), chain, &message),
-                Effect::AddRecipient(STANDS_ASIDE) => {}
-                Effect::AddRecipient(HANDS_OVER) => recipients.clear(),
-                Effect::AddRecipient(to) => match nesting_step(to) {
-                    Some(step) => self.retries.nest(step),
-                    None => _ = recipients.insert(to),
-                },
+                Effect::StandAside | Effect::HandOver(_) => {}
+                Effect::BeginRepeats => self.retries.nest(1),
+                Effect::EndRepeats => self.retries.nest(-1),
+                Effect::AddRecipient(to) => _ = recipients.insert(to),
                 Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), chain, &message),
                 Effect::SetTimer(timer, low, high) => self.set_twin_timer(id, timer, low, high),
                 Effect::CancelTimer(timer) => _ = twin.timers.remove(&timer.index()),

@@ -2,11 +2,11 @@
 
 use super::Job;
 use crate::actor::Actor;
-use crate::bottlenecks::{HostLimits, TimePerByte};
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
+use crate::setup::{HostGroup, TimePerByte};
 use crate::time::Time;
 use crate::world::World;
 use crate::world::byzantine::DelayedSend;
@@ -18,9 +18,9 @@ pub(super) struct SendTime {
 }
 
 impl SendTime {
-    pub(super) fn new(limits: &HostLimits) -> Option<SendTime> {
-        let per_message = limits.send.as_ref().map(RandomDuration::sampler);
-        limits.has_send_time().then_some(SendTime { per_message, per_byte: limits.send_per_byte })
+    pub(super) fn new(hosts: &HostGroup) -> Option<SendTime> {
+        let per_message = hosts.send.as_ref().map(RandomDuration::sampler);
+        hosts.has_send_time().then_some(SendTime { per_message, per_byte: hosts.send_per_byte })
     }
 }
 

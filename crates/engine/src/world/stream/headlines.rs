@@ -3,19 +3,19 @@
 use super::{Content, StatusChange, WorldEvent};
 use crate::actor::{Actor, Fact as _};
 use crate::chain::{Chain, Work};
-use crate::description::RunDescription;
 use crate::fault::Fault;
 use crate::headlines::{HeadlineMeter, Headlines};
 use crate::id::OpId;
 use crate::ledger::{LinkClass, Observer};
 use crate::schedule::Schedule;
+use crate::setup::Setup;
 use crate::time::Time;
 use crate::timers::Slots;
 use crate::workload::Access;
 use crate::world::{NodeStatus, World};
 
 /// `generated` holds the kinds of the operations that follow the planned ones.
-fn is_read(run: &RunDescription, generated: &[Access], operation: OpId) -> bool {
+fn is_read(run: &Setup, generated: &[Access], operation: OpId) -> bool {
     let planned = run.settings.event_queries.as_ref().map_or(&[][..], |asked| &asked.planned_accesses);
     planned.get(operation.index()).or_else(|| generated.get(operation.index() - planned.len())) == Some(&Access::Read)
 }

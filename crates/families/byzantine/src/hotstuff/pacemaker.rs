@@ -8,7 +8,6 @@ use crate::monitor::Fact;
 use crate::service::Timer;
 use crate::vote::highest_view_reached_by;
 use quorate::prelude::NodeId;
-use quorate_engine::compat::stand_aside::{hand_over, stand_aside};
 
 impl Replica {
     /// Leaders rotate in node order. Views count from 1.
@@ -54,7 +53,7 @@ impl Replica {
         self.request_view_change(ctx, weak_quorum_view);
         if quorum_view > self.hard_state.view {
             ctx.fact(Fact::ViewChanged { view: quorum_view });
-            stand_aside(ctx);
+            ctx.stand_aside();
             self.failed_view_count += 1;
             self.enter_view(ctx, quorum_view);
             self.send_new_view(ctx);
@@ -63,7 +62,7 @@ impl Replica {
 
     pub(super) fn enter_view(&mut self, ctx: &mut Ctx<'_>, view: u32) {
         if self.leader_of(self.hard_state.view) == self.id && self.leader_of(view) != self.id {
-            hand_over(ctx, self.leader_of(view));
+            ctx.hand_over(self.leader_of(view));
         }
         (self.hard_state.view, self.hard_state.requested_view) = (view, view.max(self.hard_state.requested_view));
         self.entered_views[self.id.index()] = view;

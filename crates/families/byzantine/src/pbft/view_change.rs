@@ -10,7 +10,6 @@ use crate::options::{Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
 use quorate::prelude::{ChunkSet, NodeId, Signed};
-use quorate_engine::compat::stand_aside::stand_aside;
 
 impl Replica {
     /// Keeps the view timer running for one pending request until that request is executed, and then times the oldest remaining
@@ -38,7 +37,7 @@ impl Replica {
     /// Stops participating in the current view, and asks all replicas to move to `view`.
     pub(super) fn start_view_change(&mut self, ctx: &mut Ctx<'_>, view: u32) {
         ctx.fact(Fact::Suspects { view });
-        stand_aside(ctx);
+        ctx.stand_aside();
         self.log_and_apply(ctx, Record::ViewChangeStarted(view));
         self.failed_view_count += 1;
         self.set_view_timer(ctx, None);

@@ -277,7 +277,7 @@ impl Node {
             let decision = if commit { Decision::Commit } else { Decision::Abort(own_decision.abort_reason()) };
             self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
         } else if own_decision.abort_reason() == Some(AbortReason::InsufficientFunds) {
-            quorate_engine::internal::note_declined_update(ctx);
+            ctx.note_declined_update();
         }
     }
 

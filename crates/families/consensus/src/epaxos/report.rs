@@ -6,8 +6,6 @@ use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::mean_of;
 use quorate::prelude::*;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::internal::stalls;
 
 /// The facts with which a round ends.
 pub(super) const COMMITS: &[&str] = &["fast-commit", "slow-commit", "recovered", "aborted"];
@@ -36,12 +34,11 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
 
 /// Commands wait for chains of dependencies that grow until a full pipeline ends them, although few wait for the pipeline itself.
 fn note_bounded_chains(report: &mut Report) {
-    let has_filled = stalls(&report.outcome).by_option.contains_key("pipeline");
+    let has_filled = report.outcome.observations.stalls.by_option.contains_key("pipeline");
     let commit = report.metrics.iter().find(|(name, _)| *name == "epaxos.commit_latency").map(|(_, seconds)| *seconds);
     let latencies = report.outcome.operations.iter().filter_map(|it| Some(it.completed()?.since(it.invoked()?) as f64 / 1e9));
     if has_filled && mean_of(latencies) > commit.map(|seconds| 2.0 * seconds) {
-        report.outcome.additions_mut().bounding_option =
-            Some(("pipeline", "bounds the chains of dependencies, and so the latency"));
+        report.outcome.bounding_option = Some(("pipeline", "bounds the chains of dependencies, and so the latency"));
     }
 }
 

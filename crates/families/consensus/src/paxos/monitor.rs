@@ -8,9 +8,8 @@ use crate::{CheckResult, ensure};
 use quorate::dense_map::DenseMap;
 use quorate_derive::Fact;
 use quorate_engine::NodeId;
-use quorate_engine::RunDescription;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::state::initial::Initial;
+use quorate_engine::setup::Setup;
 
 /// The hash of an encoded value; `None` for a no-op.
 pub type Digest = Option<u64>;
@@ -70,8 +69,8 @@ impl ConsensusMonitor {
     }
 
     /// Takes over what `[initial]` says of the past.
-    pub(super) fn begin(&mut self, run: &RunDescription, instances: Instances, digest: fn(u32, GivenValue) -> Digest) {
-        let Some(initial) = Initial::of(&run.settings) else { return };
+    pub(super) fn begin(&mut self, run: &Setup, instances: Instances, digest: fn(u32, GivenValue) -> Digest) {
+        let Some(initial) = &run.settings.initial else { return };
         let given = Given::read(instances, &initial.states(run.nodes)).expect("the states were validated");
         for (node, given) in (0..).map(NodeId).zip(given.nodes) {
             self.promised_ballots.extend(given.promised.into_iter().map(|(scope, ballot)| ((node, scope.into()), ballot)));

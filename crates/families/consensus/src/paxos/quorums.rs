@@ -7,7 +7,6 @@ use quorate::options::Options;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::Job;
-use quorate_engine::state::initial::Initial;
 
 const SIZE_MAX: u64 = 1_000_000;
 
@@ -57,7 +56,7 @@ impl Quorums {
                 return Err(OptionError { field: name, message });
             }
         }
-        let Some(initial) = Initial::of(job.setup.settings()) else { return Ok(()) };
+        let Some(initial) = &job.setup.settings.initial else { return Ok(()) };
         let checked = Given::read(instances, &initial.states(nodes)).and_then(|given| given.check(self));
         checked.map_err(|error| OptionError { field: "initial", message: error.to_string() })
     }

@@ -12,7 +12,6 @@ use super::options::{Mistake, Options};
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate::machine::{Command, Request};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::context::repeats::send_first;
 use quorate_engine::{NodeId, OpId, SharedContent};
 
 /// The most recently sent batch, as (first index, entries). Cached because the next follower probably needs the same entries.
@@ -265,7 +264,7 @@ impl Raft {
             let message = Message::Append(reason, append);
             match (reason, is_repeat) {
                 (AppendReason::New, true) => ctx.resend(to, message),
-                (AppendReason::Retry, false) => send_first(ctx, |ctx| ctx.send(to, message)),
+                (AppendReason::Retry, false) => ctx.sending_first(|ctx| ctx.send(to, message)),
                 _ => ctx.send(to, message),
             }
             has_sent = true;

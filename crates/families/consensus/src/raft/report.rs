@@ -118,7 +118,7 @@ fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], com
     /// length of the longest log at the end of the run, excluding compacted entries
     number!("raft.log_held", log_lengths.max().unwrap_or(0));
     let (snapshots, value_size) =
-        (run.live().filter_map(|(_, server)| server.snapshot.as_ref()), &run.job.setup.settings().value_size);
+        (run.live().filter_map(|(_, server)| server.snapshot.as_ref()), &run.job.setup.settings.value_size);
     /// size of the largest snapshot at the end
     bytes!("raft.snapshot_bytes", snapshots.map(|snapshot| value_size.wire_len(snapshot)).max().unwrap_or(0));
     // The message kinds of new appends, retransmissions and append responses.
@@ -177,7 +177,7 @@ fn describe_snapshot_transfer(run: &RunView<'_, Raft>) -> Option<String> {
     let mut live_followers = leader.followers.iter().filter(|(follower, _)| run.live().any(|(node, _)| node == follower.0));
     live_followers.find_map(|(follower, progress)| {
         let SendState::Snapshot { snapshot, acked_bytes, .. } = &progress.send_state else { return None };
-        let (total_bytes, chunk_bytes) = (run.job.setup.settings().value_size.wire_len(snapshot), run.options.chunk_bytes);
+        let (total_bytes, chunk_bytes) = (run.job.setup.settings.value_size.wire_len(snapshot), run.options.chunk_bytes);
         Some(format!(
             "a snapshot is under way to {follower}, which has {acked_bytes} of its {total_bytes} bytes, and gets {chunk_bytes} in each \
              round trip (snapshot-chunk)"

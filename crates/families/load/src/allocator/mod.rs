@@ -25,7 +25,6 @@ use quorate::options::OptionRules;
 use quorate::options::conditions::Scope;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
-use quorate_engine::bottlenecks::Bottlenecks;
 
 /// The protocol `allocator`.
 pub const ALLOCATOR: Protocol = Protocol::on_shared_engine::<Node>();
@@ -156,7 +155,7 @@ impl Declaration for Node {
         let has_time = custom("an interval above two round trips", |scope| scope.number("interval") > 2.0 * round_trip(scope));
         let is_unlimited = |scope: &Scope<'_>| {
             scope.job.setup.network.links.iter().all(|link| link.bandwidth.is_none())
-                && Bottlenecks::of(scope.job.setup.settings()).bandwidths().next().is_none()
+                && scope.job.setup.inbound_bandwidths().next().is_none()
         };
         rules.promise(&[checks::ALLOCATES], has_time.and(custom("links without a limit on bandwidth", is_unlimited)));
         rules.never_draw(&["warm-up-rounds"]);

@@ -3,7 +3,6 @@
 use crate::timing::describe_drift;
 use quorate::liveness::drift_ppb_max;
 use quorate::prelude::*;
-use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{Link, Setup};
 use quorate_engine::time::format_duration;
@@ -14,7 +13,7 @@ pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nan
     if latency_limit == 0 {
         return Some("the timeout can expire between two heartbeats".to_string());
     }
-    let has_shared_links = !Bottlenecks::of(setup.settings()).shared_links.is_empty();
+    let has_shared_links = !setup.network.shared_links.is_empty();
     if !setup.hosts.is_empty() || has_shared_links || setup.network.links.iter().any(|link| link.bandwidth.is_some()) {
         return Some("messages can wait in queues".to_string());
     }
@@ -31,7 +30,7 @@ pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nan
 }
 
 fn latency_bound(setup: &Setup) -> Option<Nanos> {
-    let settings = setup.settings();
+    let settings = &setup.settings;
     let adds_delays = settings.ordered_links || !settings.ordered_classes.is_empty() || !settings.delays_by_kind.is_empty();
     let bound = |link: &Link| match link.latency {
         Distribution::Constant { ns } | Distribution::Uniform { high_ns: ns, .. } if link.reordering.is_none() => Some(ns),

@@ -79,7 +79,7 @@ pub(crate) enum Mistake {
 
 impl Options {
     fn finalize(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        let roles = &job.setup.settings().roles;
+        let roles = &job.setup.settings.roles;
         self.providers = roles.get(PROVIDER).cloned().unwrap_or_else(|| NodeSet::range(0, job.setup.nodes));
         self.registries = roles.get(REGISTRY).cloned().unwrap_or_else(|| NodeSet::one(NodeId(0)));
         let rpc = RpcOptions { timeout: self.query_timeout, attempts: DHT_ATTEMPTS };

@@ -54,12 +54,12 @@ pub(crate) enum Mistake {
 }
 
 fn has_attackers() -> Condition {
-    custom("a node with the role \"attacker\"", |scope| scope.job.setup.settings().roles.get(ATTACKER).is_some())
+    custom("a node with the role \"attacker\"", |scope| scope.job.setup.settings.roles.get(ATTACKER).is_some())
 }
 
 impl Options {
     fn finalize(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        let attackers = job.setup.settings().roles.get(ATTACKER).cloned().unwrap_or_default();
+        let attackers = job.setup.settings.roles.get(ATTACKER).cloned().unwrap_or_default();
         self.honest = NodeSet::range(0, job.setup.nodes).without(&attackers);
         self.ids = IdSpace::new(job.setup, &self.honest);
         Ok(())

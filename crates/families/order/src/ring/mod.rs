@@ -58,6 +58,7 @@ use quorate::options::conditions::{custom, is};
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::{Job, concat_arrays};
+use quorate_engine::setup::Setup;
 
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();
@@ -113,7 +114,7 @@ impl Declaration for TokenRing {
         report::report(run, report);
     }
 
-    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, _: &Setup) -> LeaderQuorum {
         options.leader_quorum()
     }
 
@@ -157,7 +158,7 @@ impl Declaration for MovingSequencer {
         report::report(run, report);
     }
 
-    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, _: &Setup) -> LeaderQuorum {
         options.leader_quorum()
     }
 

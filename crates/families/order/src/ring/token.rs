@@ -307,7 +307,7 @@ impl Process {
         let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
         let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
-        quorate_engine::compat::stand_aside::hand_over(ctx, to);
+        ctx.hand_over(to);
         let least = ctx.options().ack_timeout;
         self.hand_overs.retain(|_, _| false);
         self.hand_overs.sent(ctx, to, token.position, least);

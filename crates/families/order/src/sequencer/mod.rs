@@ -61,6 +61,7 @@ use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
+use quorate_engine::setup::Setup;
 use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
@@ -127,7 +128,7 @@ impl Declaration for FixedSequencer {
         report::report(run, report);
     }
 
-    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, _: &Setup) -> LeaderQuorum {
         options.leader_quorum()
     }
 
@@ -190,7 +191,7 @@ impl Declaration for SequencerPerChannel {
         report::report(run, report);
     }
 
-    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, _: &Setup) -> LeaderQuorum {
         options.leader_quorum()
     }
 

@@ -120,7 +120,7 @@ impl Options {
         let (sequencer_count, replica_count) = (node_count, node_count);
         let placement_options =
             PlacementOptions { channel_count: 1, sequencer_count, replica_count, member_count: 0, slack_percent: 0, node_count };
-        self.placement = Rc::new(Placement::new(placement_options).with_first_sequencer(job.setup.settings().first_leader));
+        self.placement = Rc::new(Placement::new(placement_options).with_first_sequencer(job.setup.settings.first_leader));
         Ok(())
     }
 

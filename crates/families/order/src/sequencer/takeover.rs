@@ -11,7 +11,6 @@ use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
 use quorate::candidate_backoff::CandidateBackoff;
 use quorate::prelude::*;
-use quorate_engine::compat::stand_aside::stand_aside;
 
 /// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
 const RECOVERED_BATCH_MAX: usize = 64;
@@ -99,7 +98,7 @@ impl Process {
     /// Tells the simulator that this node does not sequence. With several channels, the sequencers of the others go on.
     pub(super) fn report_leaving_epoch(&self, ctx: &mut Ctx<'_>) {
         if self.channels.len() == 1 {
-            stand_aside(ctx);
+            ctx.stand_aside();
         }
     }
 

@@ -7,7 +7,6 @@ use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::options as raft;
-use quorate_engine::workload::writes::Writes;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -39,7 +38,7 @@ impl quorate::options::Options for RaftOptions {
     const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        if Writes::of(job.setup.settings()).amounts_are_values {
+        if job.setup.settings.writes.amounts_are_values {
             let message = "this protocol finds an operation by the value that it broadcasts; remove the key value".to_string();
             return Err(OptionError { field: "workload.updates", message });
         }

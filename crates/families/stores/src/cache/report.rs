@@ -154,7 +154,7 @@ fn evidence(run: &Run<'_>, report: &Report, stalest: Option<(&Access, Nanos)>) -
     let milliseconds = |nanos: f64| nanos.round() / MILLISECOND as f64;
     let metric_ns = |name| report.metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| value * 1e9);
     let saved = metric_ns("cache.miss_latency").zip(metric_ns("cache.hit_latency")).map(|(miss, hit)| miss - hit);
-    let hit_ages = report.outcome.ledger.observations().get(Measure::HitAge.name());
+    let hit_ages = report.outcome.observations.get(Measure::HitAge.name());
     let bound = Some(run.options.max_staleness).filter(|bound| *bound > 0);
     json!({
         "stalest_read": stalest.map(|(read, _)| json!({

@@ -13,7 +13,7 @@ use quorate_engine::time::seconds;
 
 #[metrics(pub(crate) METRICS)]
 pub(crate) fn measure<A: CachingActor>(run: &RunView<'_, A>, audit: &Audit<'_>, report: &Report) -> MetricSet {
-    let settings = run.job.setup.settings();
+    let settings = &run.job.setup.settings;
     let is_in_window = |at: Time| {
         settings.window.is_none() || settings.metered_periods.iter().any(|period| (period.from..=period.until).contains(&at))
     };

@@ -164,7 +164,7 @@ impl Node {
             Some(_) => {
                 ctx.fact(Fact::Preempted { key: round.task.request.key() });
                 round.step = Some(Step::Backoff(promised));
-                ctx.report_backlog("contention-backoff", (ctx.node(), id), 1);
+                ctx.report_backoff("contention-backoff", (ctx.node(), id), 1);
                 let delay = ctx.draw(&ctx.options().contention_backoff);
                 self.rounds.schedule(ctx, id, round, delay);
             }
@@ -174,7 +174,7 @@ impl Node {
     pub(super) fn handle_due_rounds(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.monotonic_clock();
         while let Some((id, round)) = self.rounds.pop_due(ctx) {
-            ctx.report_backlog("contention-backoff", (ctx.node(), id), 0);
+            ctx.report_backoff("contention-backoff", (ctx.node(), id), 0);
             if !matches!(round.step, Some(Step::Backoff(_))) {
                 for node in round.silent_slots().flat_map(|slot| slot.stand_ins.iter().chain([&slot.replica])) {
                     self.silent_since.entry(*node).or_insert(now);

@@ -164,11 +164,11 @@ impl Router {
             ctx.set_timer_within(Timer::Backoff, ctx.options().conflict_backoff / 2, ctx.options().conflict_backoff);
         }
         self.postponed.insert(attempt.operation, (open.request, open.age));
-        ctx.report_backlog("conflict-backoff", (ctx.node(), ctx.restarts()), self.postponed.len());
+        ctx.report_backoff("conflict-backoff", (ctx.node(), ctx.restarts()), self.postponed.len());
     }
 
     pub(super) fn retry_postponed(&mut self, ctx: &mut Ctx<'_>) {
-        ctx.report_backlog("conflict-backoff", (ctx.node(), ctx.restarts()), 0);
+        ctx.report_backoff("conflict-backoff", (ctx.node(), ctx.restarts()), 0);
         for (operation, (request, age)) in std::mem::take(&mut self.postponed) {
             ctx.attribute_to(operation);
             self.begin_attempt(ctx, operation, request, age);

@@ -95,7 +95,7 @@ fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> MetricSet {
     let undelivered_count = audit.undelivered().count();
     let events = Units::completed((audit.positions.len() - undelivered_count) as u64).and_undone(undelivered_count as u64);
     let [request_size, ..] = Measure::METRICS[Measure::RequestSize as usize];
-    let sent_count = report.outcome.ledger.observations().get(request_size.name).map_or(0, |sizes| sizes.sum() as u64);
+    let sent_count = report.outcome.observations.get(request_size.name).map_or(0, |sizes| sizes.sum() as u64);
     /// Mean time from a commit until its event is first processed
     seconds!("outbox.lag", lags.mean());
     /// 99th percentile of the time from a commit until its event is first processed

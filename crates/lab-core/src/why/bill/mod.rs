@@ -13,9 +13,8 @@ pub(crate) use subject::ConvergenceStart;
 
 use path::{Item, critical_path};
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::internal::wait_graph;
 use quorate_engine::trace::TracedOperation;
-use quorate_engine::waits::{Delay, WaitGraph, request_wait_graph};
+use quorate_engine::waits::{Delay, WaitGraph};
 use quorate_engine::{Nanos, NodeId};
 use quorate_run::measure::CaveatKind;
 use quorate_run::run::RunFailure;
@@ -67,14 +66,14 @@ impl<'p> BilledRun<'p> {
     /// # Errors
     /// Like [`quorate_run::run::run_seed`].
     pub fn new(plan: &'p Plan, seed: u64, describe_request: fn(&TracedOperation) -> String) -> Result<BilledRun<'p>, RunFailure> {
-        record_whole_seed(plan, seed, request_wait_graph).map(|run| BilledRun { run, describe_request })
+        record_whole_seed(plan, seed, |settings| settings.records_waits = true).map(|run| BilledRun { run, describe_request })
     }
 
     /// # Errors
     /// Returns the reason if the run has no such wait.
     pub fn bill<'r>(&'r self, subject: &'r BillSubject) -> Result<Bill<'r>, String> {
         let run = &self.run;
-        let graph = wait_graph(&run.trace).ok_or_else(|| {
+        let graph = run.trace.wait_graph().ok_or_else(|| {
             let millions = WaitGraph::STEPS_MAX / 3_000_000;
             format!("a bill covers about {millions} million messages at most; use a shorter duration or fewer nodes")
         })?;

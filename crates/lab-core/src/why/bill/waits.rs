@@ -2,7 +2,6 @@
 
 use super::path::Followed;
 use super::subject::{ConvergenceStart, Source};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::events::{EventValues, MeasuredWait, Query, WaitEnd};
 use quorate_engine::waits::{Awaited, Delay, MessageName, StepId, WaitGraph};
@@ -91,13 +90,13 @@ fn replication_wait(
 }
 
 fn event_waits(run: &LoggedRun<'_>, graph: &WaitGraph, query: &Query) -> Result<(Vec<Wait>, u64), &'static str> {
-    let mut answers = run.queries.iter().zip(&run.outcome.additions().event_answers);
+    let mut answers = run.queries.iter().zip(&run.outcome.event_answers);
     let (_, answer) = answers.find(|(asked, _)| *asked == query).ok_or("was not measured")?;
     resolve_waits(run, graph, answer, Some(query))
 }
 
 fn headline_waits(run: &LoggedRun<'_>, graph: &WaitGraph, name: &str) -> Result<(Vec<Wait>, u64), &'static str> {
-    let headlines = run.outcome.additions().headlines.as_deref().ok_or("was not measured")?;
+    let headlines = run.outcome.headlines.as_deref().ok_or("was not measured")?;
     let waits = headlines.waits.as_ref().ok_or("was not measured")?;
     let answer = if name == CATCHUP_TIME { &waits.catch_up } else { &waits.propagation };
     if answer.waits.is_none() && answer.count() > 0 {

@@ -8,14 +8,12 @@ use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::run::sides::{Period, Requests, Side, Sides};
 use crate::run::{Diagnosis, RunReport, summarise_latencies};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::{ScheduledFault, TargetSelector};
 use quorate_engine::histogram::{Histogram, WaitTimes};
 use quorate_engine::ledger::{DropCause, Ledger, LinkClass, MessageCounts};
 use quorate_engine::outcome::{ClockBound, FaultRecord, OperationOutcome, Outcome};
-use quorate_engine::retries::retries;
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::Access;
 use quorate_harness::judge::Finding;
@@ -75,7 +73,7 @@ impl RunReport<'_> {
         }
         NotApplied::add_to_json(&plan.not_applied(), &mut report);
         self.part_tables().add_to_json(&mut report);
-        if let Some(difference) = &self.outcome.additions().state_difference {
+        if let Some(difference) = &self.outcome.state_difference {
             report["state_difference"] = difference.as_str().into();
         }
         report["workload"] = crate::report::workload::workload_json(plan).into();
@@ -106,7 +104,7 @@ fn ledger_json(outcome: &Outcome) -> Value {
     json!({
         "between_replicas": Value::Object(message_counts_json(&ledger.between_replicas())),
         "account": account_json(outcome),
-        "kinds": kinds_json(ledger),
+        "kinds": kinds_json(outcome),
         "forced_writes": ledger.forced_writes,
         "depth_max": ledger.depth_max,
         "relayed": ledger.relayed,
@@ -160,7 +158,8 @@ fn links_json(ledger: &Ledger) -> Value {
     Value::Object(used_classes.map(link_class_json).collect())
 }
 
-fn kinds_json(ledger: &Ledger) -> Vec<Value> {
+fn kinds_json(outcome: &Outcome) -> Vec<Value> {
+    let ledger = &outcome.ledger;
     let link_class_entry = |(class, counts): (LinkClass, &MessageCounts)| {
         let is_used = *counts != MessageCounts::default();
         is_used.then(|| (ledger.name(class).to_string(), Value::Object(message_counts_json(counts))))
@@ -168,7 +167,7 @@ fn kinds_json(ledger: &Ledger) -> Vec<Value> {
     let kind_json = |(index, (message_kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
         let mut entry = into_map(json!({ "name": message_kind.name, "role": message_kind.role.name() }));
         entry.extend(message_counts_json(&total));
-        let retries = retries(ledger).of_kind(index);
+        let retries = outcome.retries.of_kind(index);
         entry.insert("retries".into(), json!({ "after_loss": retries.after_loss, "needless": retries.needless() }));
         entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_class_entry).collect()));
         entry.into()

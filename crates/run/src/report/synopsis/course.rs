@@ -6,7 +6,6 @@ use crate::report::fault_totals::{FaultResult, totals_by_kind};
 use crate::report::text::describe_tested;
 use crate::run::RunReport;
 use quorate_check::wording::join_with_and;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::clock::Spread;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::{Episode, Impairment};
@@ -50,7 +49,7 @@ pub fn describe_world(plan: &Plan) -> String {
 pub(super) fn describe_run(run: &RunReport<'_>) -> String {
     let world = describe_world(run.plan);
     let Some(faults) = describe_faults(run) else { return world };
-    match run.outcome.additions().leader_changes[..] {
+    match run.outcome.leader_changes[..] {
         [_, (at, new)] => format!("{world}; {faults}, and {new} became leader at {}", format_nanos(at.0)),
         _ => format!("{world}; {faults}"),
     }

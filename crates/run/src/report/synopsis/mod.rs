@@ -10,7 +10,6 @@ use crate::run::RunReport;
 use quorate_engine::Time;
 use quorate_engine::abridge::abridge;
 use quorate_engine::actions::costs::is_cost_name;
-use quorate_engine::additions::HasAdditions;
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::VerdictStatus;
@@ -78,7 +77,7 @@ impl Synopsis {
 fn are_all_failures_excused(run: &RunReport<'_>, findings: &[Finding]) -> bool {
     let mut violations = findings.iter().filter(|finding| finding.status == Status::Violated);
     let mut expectations = run.plan.expectations.iter().zip(&run.expectations);
-    violations.all(|finding| finding.is_liveness && finding.additions().is_excused)
+    violations.all(|finding| finding.is_liveness && finding.is_excused)
         && expectations
             .all(|(expectation, result)| result.standing != VerdictStatus::Failed || expectation.claim.check().is_some())
 }

@@ -4,7 +4,6 @@ use super::{Grade, Statement, describe_finding, is_about_progress, moment_of};
 use crate::report::access::OperationCounts;
 use crate::run::RunReport;
 use quorate_check::wording::join_with_and;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::Partition;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment};
 use quorate_engine::outcome::{OperationStatus, Outcome, StopReason};
@@ -46,7 +45,7 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
         replicas.grade = replicas.grade.min(covered.map_or(Grade::Held, grade_of));
     }
     // What the family says about the states replaces the news that they have converged. Its terms presuppose safety.
-    let of_family = outcome.additions().ending.clone().filter(|_| outcome.violations.is_empty()).map(|text| {
+    let of_family = outcome.ending.clone().filter(|_| outcome.violations.is_empty()).map(|text| {
         let converged = replicas.take_if(|replicas| replicas.grade == Grade::Held && outcome.convergence.since.is_some());
         Statement::new(Grade::Held, text, converged.and_then(|converged| converged.at))
     });
@@ -89,7 +88,7 @@ fn describe_final_state(outcome: &Outcome, [of_family, doubts, replicas, leader]
 }
 
 fn grade_of(stall: &Finding) -> Grade {
-    if stall.status == Status::Violated && !stall.additions().is_excused { Grade::Failed } else { Grade::Limited }
+    if stall.status == Status::Violated && !stall.is_excused { Grade::Failed } else { Grade::Limited }
 }
 
 fn describe_stall(run: &RunReport<'_>, stall: &Finding) -> Statement {
@@ -107,7 +106,7 @@ fn is_overdue(outcome: &Outcome, since: Time) -> bool {
 }
 
 fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
-    let all = &outcome.additions().doubts;
+    let all = &outcome.doubts;
     let open = Vec::from_iter(all.iter().filter(|doubt| doubt.until.is_none()));
     let has_lasting_fault = describe_lasting_faults(outcome.faults(), &NodeSet::default()).is_some();
     let can_block = has_lasting_fault || outcome.stopped == StopReason::Quiet;
@@ -139,8 +138,7 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
 
 /// `names_faults` is false if another clause does.
 fn describe_leader(outcome: &Outcome, names_faults: bool) -> Option<Statement> {
-    let additions = outcome.additions();
-    let last_loss = additions.headlines.as_ref().and_then(|headlines| headlines.leader_losses.last());
+    let last_loss = outcome.headlines.as_ref().and_then(|headlines| headlines.leader_losses.last());
     if let Some(loss) = last_loss.filter(|loss| loss.until.is_none() && outcome.leaderless.recovery.is_none()) {
         let grade = if is_overdue(outcome, loss.from) { Grade::Failed } else { Grade::Limited };
         let fault =
@@ -148,12 +146,12 @@ fn describe_leader(outcome: &Outcome, names_faults: bool) -> Option<Statement> {
         let text = format!("no leader has been available since {}{fault}", format_nanos(loss.from.0));
         return Some(Statement::new(grade, text, Some(loss.from)));
     }
-    let [.., (_, old), (at, new)] = additions.leader_changes[..] else { return None };
+    let [.., (_, old), (at, new)] = outcome.leader_changes[..] else { return None };
     Some(Statement::new(Grade::Held, format!("{new} became leader at {}, after {old}", format_nanos(at.0)), Some(at)))
 }
 
 fn describe_replicas(outcome: &Outcome) -> Option<Statement> {
-    let (convergence, lags) = (&outcome.convergence, &outcome.additions().lags);
+    let (convergence, lags) = (&outcome.convergence, &outcome.lags);
     let last_update = convergence.last_update.filter(|_| convergence.replicated && convergence.live > 0)?;
     let missing = count_with_noun((convergence.missing + convergence.gone).into(), "acknowledged update");
     if convergence.since.is_some() {
@@ -202,8 +200,7 @@ fn describe_lags(outcome: &Outcome, lags: &[Lag]) -> String {
     let has_overwrites = outcome.convergence.updates.iter().any(|update| update.superseded || update.lost);
     let bound = if has_overwrites || lags.iter().any(|lag| lag.update_count > fewest) { "at least " } else { "" };
     // A follower may well store an update that it has not applied.
-    let verbs =
-        if outcome.additions().first_leader.is_some() { ["has not applied", "have not applied"] } else { ["lacks", "each lack"] };
+    let verbs = if outcome.first_leader.is_some() { ["has not applied", "have not applied"] } else { ["lacks", "each lack"] };
     let verb = verbs[usize::from(lags.len() > 1)];
     format!("{} {verb} {bound}{}", name_nodes(nodes), count_with_noun(fewest.into(), "update"))
 }
@@ -233,7 +230,7 @@ fn describe_operations(outcome: &Outcome) -> Option<Statement> {
         phrases.push(format!("{subject} {}", verbs[usize::from(count > 1)]));
     }
     // Nodes that are down refuse too.
-    let outage = outcome.additions().headlines.as_ref().and_then(|headlines| headlines.outage);
+    let outage = outcome.headlines.as_ref().and_then(|headlines| headlines.outage);
     let unserved_since = outage.filter(|outage| outage.is_final).map(|outage| outage.from);
     let at = (unanswered_count > 0).then_some(first_unanswered).or(unserved_since).or((ok <= refused).then_some(first_request));
     let grade = match at {

@@ -4,8 +4,8 @@
 use crate::report::fault_text;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::section::{Part, Section};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
+use quorate_engine::fault::Behaviour;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::groups::group_in_order;
 use quorate_engine::outcome::{FaultRecord, Outcome};
@@ -138,8 +138,7 @@ fn message_and_record_effects(totals: &FaultTotals) -> impl Iterator<Item = Stri
 fn cautions(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     let (changes, protocol) = (outcome.faults().changes(), plan.protocol.0);
     let lies = || {
-        let may_lie =
-            |record: &&FaultRecord| matches!(&record.planned.fault, Fault::Byzantine(_, how) if how.as_twins().is_none());
+        let may_lie = |record: &&FaultRecord| matches!(&record.planned.fault, Fault::Byzantine(_, how) if !matches!(how, Behaviour::Twins(_)));
         outcome.strikes.iter().filter(may_lie).filter(|record| record.touched > 0)
     };
     let is_harmless = lies().next().is_some() && lies().all(|record| record.messages_lost + record.messages_changed == 0);
@@ -165,7 +164,7 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
     if outcome.overflows > 0 {
         lines.push(format!("{} because an inbox was full", count_with_noun(outcome.overflows.into(), "crash")));
     }
-    if let withheld @ 1.. = outcome.additions().records_withheld {
+    if let withheld @ 1.. = outcome.records_withheld {
         lines.push(format!("{} withheld from recovery", count_with_noun(withheld, "freed record")));
     }
     let mut exceeded_bounds: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.broken?, bound))).collect();

@@ -94,7 +94,7 @@ pub(super) fn course_facts(plan: &Plan, outcome: &Outcome) -> Vec<(&'static str,
     }
     let end =
         outcome.violations.first().map(|violation| ("Ended", format!("at {}, by the failure", format_nanos(violation.at.0))));
-    let elections = outcome.fact_counts().iter().find(|(name, _)| *name == "elected").map_or(0, |(_, count)| *count);
+    let elections = outcome.fact_counts.iter().find(|(name, _)| *name == "elected").map_or(0, |(_, count)| *count);
     let caution = "a deposed leader may still claim to lead, so take the outage from writes.longest_gap";
     let changes = (elections > 1).then(|| ("Leaders", format!("{}; {caution}", count_with_noun(elections - 1, "change"))));
     end.into_iter().chain(changes).collect()
@@ -120,5 +120,5 @@ fn requests_at_full_rate(plan: &Plan) -> f64 {
         LoadModel::Open { interval } => population.until.since(population.from) as f64 / interval.distribution().mean(),
         _ => 0.0,
     };
-    populations.filter(|population| plan.settings().one_at_a_time.contains(&population.number)).map(count).sum()
+    populations.filter(|population| plan.settings.one_at_a_time.contains(&population.number)).map(count).sum()
 }

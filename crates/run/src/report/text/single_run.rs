@@ -17,7 +17,6 @@ use crate::run::is_required;
 use crate::run::sides::Sides;
 use crate::run::{RunReport, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
@@ -42,7 +41,7 @@ impl RunReport<'_> {
         let mut text = headline(style, self.verdict, &subject, &self.reason());
         text += &scenario_lines(self.plan, Some(self.seed));
         text.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| paragraph("Steps: ", &line)));
-        let first_leader = self.outcome.additions().first_leader;
+        let first_leader = self.outcome.first_leader;
         text.extend(first_leader.map(|(node, _)| paragraph("First leader: ", &super::summary::locate(self.plan, node))));
         let Synopsis { safety, progress, .. } = Synopsis::of(self);
         text += &paragraph("Safety: ", &safety.text);
@@ -55,7 +54,7 @@ impl RunReport<'_> {
         text += &self.operations().to_text(style);
         text.extend(monitoring::sections(self.sampled()).iter().map(|section| section.to_text(style)));
         text += &self.verdicts(style);
-        text.extend(self.outcome.additions().state_difference.iter().map(|line| paragraph("  The states differ in ", line)));
+        text.extend(self.outcome.state_difference.iter().map(|line| paragraph("  The states differ in ", line)));
         text += &self.metrics().to_text(style);
         text += &evidence_section(style, &self.evidence);
         let outcome = &self.outcome;

@@ -1,9 +1,6 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
 use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::bottlenecks::Bottlenecks;
-use quorate_engine::internal::inbound_queue;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::network::inbound::InboundQueue;
 use quorate_scenario::expect::RunResults;
@@ -28,7 +25,7 @@ impl RunReport<'_> {
         let name_busiest = |load: &MeteredLoad| {
             busiest_queue(load).map_or_else(String::new, |queue| format!(" ({})", name_queue(self.plan, queue)))
         };
-        let busiest = [run.host_load(), &self.outcome.additions().link_load].map(name_busiest);
+        let busiest = [run.host_load(), &self.outcome.link_load].map(name_busiest);
         let gaps = if run.periods.len() > 1 { ", while clients are active" } else { "" };
         let load = describe_load(|name| self.metric(name), busiest);
         let mut text = format!("{} to {}{gaps}: {load}", format_nanos(from.0), format_nanos(until.0));
@@ -60,8 +57,8 @@ impl MultiRunReport<'_> {
 }
 
 fn name_queue(plan: &Plan, queue: &QueueLoad) -> String {
-    match (inbound_queue(queue), queue.to) {
-        (Some(InboundQueue::SharedLink(index)), _) => Bottlenecks::of(plan.settings()).shared_links[index as usize].name.clone(),
+    match (queue.inbound, queue.to) {
+        (Some(InboundQueue::SharedLink(index)), _) => plan.links.shared_links[index as usize].name.clone(),
         (Some(InboundQueue::Ingress), _) => format!("into {}", queue.node),
         (None, Some(to)) => format!("{} to {to}", queue.node),
         (None, None) => queue.node.to_string(),
@@ -71,7 +68,7 @@ fn name_queue(plan: &Plan, queue: &QueueLoad) -> String {
 /// Whether the scenario has a `[window]`, or its clients keep a host or link busy.
 fn is_experiment_on_load(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
     let is_positive = |name| value_of(name).is_some_and(|value| value > 0.0);
-    let has_load = (!plan.populations.is_empty() || Bottlenecks::of(plan.settings()).may_delay_messages())
+    let has_load = (!plan.populations.is_empty() || plan.limits_transfers())
         && plan.has_queues()
         && (is_positive("hosts.utilisation") || is_positive("links.utilisation"));
     plan.window_margins().is_some() || has_load

@@ -2,7 +2,6 @@
 
 use quorate_engine::collections::HashSet;
 use quorate_engine::time::{Time, seconds};
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice};
 use quorate_scenario::plan::Plan;
 
@@ -64,7 +63,7 @@ impl Summary {
                 summary.rotating_clients += u64::from(population.clients);
             }
             loads.push(Load::of(plan, population));
-            if Writes::of(plan.settings()).fresh_populations.contains(&population.number) {
+            if plan.settings.writes.fresh_populations.contains(&population.number) {
                 summary.has_fresh_keys = true;
             } else {
                 keys.add_population(plan, population);
@@ -100,7 +99,7 @@ fn rotates_over_nodes(plan: &Plan, population: &Population) -> bool {
         && population.replica_choice == ReplicaChoice::Home
         && population.clients > 1
         && population.homes.len() > 1
-        && !plan.settings().one_at_a_time.contains(&population.number)
+        && !plan.settings.one_at_a_time.contains(&population.number)
         && plan.request_trace(population).is_none()
 }
 
@@ -157,7 +156,7 @@ impl Keys {
         if let Some(trace) = plan.request_trace(population).filter(|trace| !trace.keys.is_empty()) {
             self.single.extend(trace.keys.iter().take(plan.rows_due(population)));
         } else if population.mix.weights()[..COMMAND].iter().any(|weight| *weight > 0) {
-            let first = u64::from(plan.settings().first_key(population));
+            let first = u64::from(plan.settings.first_key(population));
             let count = match &population.keys {
                 KeyDistribution::Uniform { keys } => *keys,
                 KeyDistribution::Zipf(zipf) => zipf.keys(),

@@ -4,8 +4,6 @@ use super::options::{TunedOptions, list_waits};
 use super::{Diagnosis, Symptom, has_faults};
 use crate::run::RunReport;
 use quorate_engine::Nanos;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::internal::stalls;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::stalls::Stall;
 use quorate_engine::time::seconds;
@@ -45,9 +43,8 @@ fn is_notable_in_tail(stall: Stall, run: &RunReport<'_>) -> bool {
 }
 
 fn longest_stall(run: &RunReport<'_>) -> Option<(&'static str, Stall, Symptom)> {
-    let (&option, &stall) = stalls(&run.outcome).by_option.iter().max_by_key(|(_, stall)| stall.total_ns)?;
-    if is_notable(stall, &run.outcome) || run.outcome.additions().bounding_option.is_some_and(|(bounding, _)| bounding == option)
-    {
+    let (&option, &stall) = run.outcome.observations.stalls.by_option.iter().max_by_key(|(_, stall)| stall.total_ns)?;
+    if is_notable(stall, &run.outcome) || run.outcome.bounding_option.is_some_and(|(bounding, _)| bounding == option) {
         return Some((option, stall, Symptom::LimitingOption));
     }
     (!has_faults(&run.outcome) && is_notable_in_tail(stall, run)).then_some((option, stall, Symptom::LimitedTail))
@@ -59,7 +56,7 @@ fn format_mean(total_ns: u128, count: u64) -> String {
 
 /// A cheap test that spares most runs their diagnosis.
 pub(super) fn may_be_limited(run: &RunReport<'_>) -> bool {
-    longest_stall(run).is_some() || is_notable(stalls(&run.outcome).stretched, &run.outcome)
+    longest_stall(run).is_some() || is_notable(run.outcome.observations.stalls.stretched, &run.outcome)
 }
 
 /// A pipeline also fills behind another bottleneck, or during an outage, and is then no cause.
@@ -74,7 +71,7 @@ pub(super) fn limiting_option(run: &RunReport<'_>, options: &TunedOptions<'_>, h
         let (waits, mean) = (count_with_noun(stall.count, "request"), format_mean(stall.total_ns, stall.count));
         return Some(Diagnosis::new(symptom, format!("{words} made {waits} wait for {mean} on average"), vec![key]));
     }
-    if let Some((_, effect)) = run.outcome.additions().bounding_option.filter(|_| !is_notable(stall, &run.outcome)) {
+    if let Some((_, effect)) = run.outcome.bounding_option.filter(|_| !is_notable(stall, &run.outcome)) {
         return Some(Diagnosis::new(symptom, format!("{words} {effect}"), vec![key]));
     }
     let mut text =
@@ -87,7 +84,7 @@ pub(super) fn limiting_option(run: &RunReport<'_>, options: &TunedOptions<'_>, h
 }
 
 pub(super) fn overridden_timeout(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
-    let stall = stalls(&run.outcome).stretched;
+    let stall = run.outcome.observations.stalls.stretched;
     if !is_notable(stall, &run.outcome) || may_be_outage(stall, &run.outcome) {
         return None;
     }

@@ -4,7 +4,6 @@ use super::options::{TunedOptions, list_waits};
 use super::timeouts::RoundTrip;
 use super::{Diagnosis, Symptom, has_faults};
 use crate::run::{MessageAccount, RunReport};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
@@ -27,9 +26,8 @@ const KINDS_LISTED_MAX: usize = 3;
 
 /// Whether needless retries have raised the cost by over a tenth.
 pub(super) fn is_wasteful(outcome: &Outcome) -> bool {
-    let additions = outcome.additions();
-    let needless = additions.retries.total().needless();
-    let work = additions.headlines.as_ref().map_or(0, |data| (data.traffic.updates + data.traffic.reads).messages);
+    let needless = outcome.retries.total().needless();
+    let work = outcome.headlines.as_ref().map_or(0, |data| (data.traffic.updates + data.traffic.reads).messages);
     needless >= NEEDLESS_MIN && needless as f64 > TOLERANCE * work.saturating_sub(needless) as f64
 }
 
@@ -128,7 +126,7 @@ fn explain_first_sends(run: &RunReport<'_>, form: &ClosedForm, count: f64) -> Op
 fn explain_needless(run: &RunReport<'_>, account: &MessageAccount<'_>, options: &TunedOptions<'_>) -> Vec<Diagnosis> {
     let (ledger, retries) = (&run.outcome.ledger, account.retries);
     let is_jittery = |class| ledger.delays_over(class).quantile(0.0) != ledger.delays_over(class).quantile(1.0);
-    let can_reorder = ledger.classes().any(|class| is_jittery(class) && !run.plan.settings().is_ordered(ledger.name(class)));
+    let can_reorder = ledger.classes().any(|class| is_jittery(class) && !run.plan.settings.is_ordered(ledger.name(class)));
     let messages = ledger.between_replicas();
     // One real gap prompts several repeats, too.
     let exceeds_losses = retries.prompted > 4 * messages.lost();
@@ -148,7 +146,7 @@ fn explain_needless(run: &RunReport<'_>, account: &MessageAccount<'_>, options: 
 
 /// Whether gaps prompt the protocol's repeats, and not status messages that it sends at its resend interval.
 fn reacts_to_gaps(run: &RunReport<'_>, options: &TunedOptions<'_>) -> bool {
-    let (mut kinds, retries) = (run.outcome.ledger.kinds().iter().enumerate(), &run.outcome.additions().retries);
+    let (mut kinds, retries) = (run.outcome.ledger.kinds().iter().enumerate(), &run.outcome.retries);
     let repeats_recovery =
         kinds.any(|(index, kind)| kind.role == MessagePurpose::Recovery && retries.of_kind(index).prompted > 0);
     repeats_recovery || options.declares(Tuning::Patience) || !options.declares(Tuning::ResendInterval)

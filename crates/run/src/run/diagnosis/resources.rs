@@ -4,12 +4,11 @@ use super::options::TunedOptions;
 use super::{Diagnosis, Symptom, fails_without_faults, has_faults};
 use crate::run::{Overloaded, RunReport, busiest_queue};
 use quorate_engine::NodeId;
-use quorate_engine::additions::HasAdditions;
-use quorate_engine::bottlenecks::Bottlenecks;
+use quorate_engine::NodeSet;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::inbound_queue;
 use quorate_engine::network::inbound::InboundQueue;
+use quorate_engine::setup::HostGroup;
 use quorate_engine::time::{Nanos, seconds};
 use quorate_harness::options::Tuning;
 use quorate_scenario::expect::RunResults;
@@ -33,7 +32,7 @@ fn is_overloaded(run: &RunReport<'_>) -> bool {
 }
 
 pub(super) fn full_disks(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
-    let mut stops: Vec<_> = run.outcome.additions().full_disk_stops.iter().collect();
+    let mut stops: Vec<_> = run.outcome.full_disk_stops.iter().collect();
     if stops.is_empty() {
         return None;
     }
@@ -56,10 +55,9 @@ pub(super) fn full_disks(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Opt
 
 /// With group commit a disk is always busy and still keeps up. Without it, writes queue at the disk or within the protocol.
 pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
-    let additions = run.outcome.additions();
-    let (node, disk) = additions.slowest_disk.filter(|(_, disk)| disk.writes >= JOBS_MIN)?;
+    let (node, disk) = run.outcome.slowest_disk.filter(|(_, disk)| disk.writes >= JOBS_MIN)?;
     let (wait, time) = (disk.waited / disk.writes, disk.busy / disk.writes);
-    let window: Nanos = additions.host_load.periods.iter().map(|(from, until)| until.since(*from)).sum();
+    let window: Nanos = run.outcome.host_load.periods.iter().map(|(from, until)| until.since(*from)).sum();
     let is_saturated = window > 0 && disk.busy as f64 >= DISK_UTILISATION_MIN * window as f64;
     let do_clients_wait = run.metric("op.latency").is_some_and(|latency| latency > 3.0 * seconds(time));
     let has_stalls = run.metric("op.latency").is_some_and(|latency| latency < 2.0 * seconds(disk.longest));
@@ -78,8 +76,8 @@ pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Opti
 }
 
 pub(super) fn busy_host(run: &RunReport<'_>) -> Option<Diagnosis> {
-    let (share, additions) = (describe_saturation(run, "hosts.utilisation")?, run.outcome.additions());
-    let loads = [(&additions.signature_load, true), (&additions.host_load, false)];
+    let share = describe_saturation(run, "hosts.utilisation")?;
+    let loads = [(&run.outcome.signature_load, true), (&run.outcome.host_load, false)];
     let queues = loads.into_iter().filter_map(|(load, is_signing)| Some((busiest_queue(load)?, is_signing)));
     let (queue, is_signing) = queues.max_by_key(|(queue, _)| queue.busy)?;
     let keys = if is_signing { Vec::new() } else { keys_of_processor(run, queue.node) };
@@ -93,21 +91,21 @@ pub(super) fn busy_host(run: &RunReport<'_>) -> Option<Diagnosis> {
 
 /// The keys that give a node's processor work.
 fn keys_of_processor(run: &RunReport<'_>, node: NodeId) -> Vec<String> {
-    let settings = run.plan.settings();
-    let limits = Bottlenecks::of(settings).hosts.iter().find(|limits| limits.nodes.contains(node)).cloned().unwrap_or_default();
-    let mut services = run.plan.hosts.iter().filter(|hosts| hosts.nodes.contains(node)).flat_map(|hosts| &hosts.service);
-    let has_service = services.any(|service| service.distribution().mean() > 0.0) || !settings.services_by_kind.is_empty();
+    let plain = HostGroup::plain(NodeSet::one(node));
+    let hosts = run.plan.hosts.iter().find(|hosts| hosts.nodes.contains(node)).unwrap_or(&plain);
+    let has_service = hosts.service.as_ref().is_some_and(|service| service.distribution().mean() > 0.0)
+        || run.plan.hosts.iter().any(|hosts| !hosts.services_by_kind.is_empty());
     let keys = [
-        ("hosts.service", has_service || !limits.has_processor_time()),
-        ("hosts.service-per-byte", limits.service_per_byte.is_some()),
-        ("hosts.send", limits.send.is_some()),
-        ("hosts.send-per-byte", limits.send_per_byte.is_some()),
+        ("hosts.service", has_service || !hosts.has_transfer_time()),
+        ("hosts.service-per-byte", hosts.service_per_byte.is_some()),
+        ("hosts.send", hosts.send.is_some()),
+        ("hosts.send-per-byte", hosts.send_per_byte.is_some()),
     ];
     keys.into_iter().filter(|(_, applies)| *applies).map(|(key, _)| key.to_string()).collect()
 }
 
 pub(super) fn busy_link(run: &RunReport<'_>) -> Option<Diagnosis> {
-    let load = &run.outcome.additions().link_load;
+    let load = &run.outcome.link_load;
     let saturated = busiest_queue(load).zip(describe_saturation(run, "links.utilisation"));
     // Bursts can overflow the queue of a link that is idle most of the time.
     let overflowing = || {
@@ -118,9 +116,9 @@ pub(super) fn busy_link(run: &RunReport<'_>) -> Option<Diagnosis> {
         overflows.then(|| (queue, format!("dropped {} messages at its full queue", format_count(queue.dropped))))
     };
     let (queue, detail) = saturated.or_else(overflowing)?;
-    let (subject, key) = match (inbound_queue(queue), queue.to) {
+    let (subject, key) = match (queue.inbound, queue.to) {
         (Some(InboundQueue::SharedLink(index)), _) => {
-            let link = &Bottlenecks::of(run.plan.settings()).shared_links[index as usize];
+            let link = &run.plan.links.shared_links[index as usize];
             (format!("the shared link {}", link.name), link.key)
         }
         (Some(InboundQueue::Ingress), _) => (format!("the incoming interface of {}", queue.node), "hosts.ingress"),

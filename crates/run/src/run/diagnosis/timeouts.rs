@@ -4,7 +4,6 @@ use super::options::{TunedOptions, Wait, list_waits};
 use super::{Diagnosis, Symptom, fails_without_faults};
 use crate::run::RunReport;
 use quorate_engine::Nanos;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::histogram::Histogram;
 use quorate_engine::ledger::DropCause;
@@ -46,7 +45,7 @@ impl RoundTrip {
     /// The typical round trip, and then longer ones, which explain a symptom but are none.
     pub(super) fn all(outcome: &Outcome) -> Vec<RoundTrip> {
         let Some(typical) = RoundTrip::typical(outcome) else { return Vec::new() };
-        let with_write = outcome.additions().slowest_disk.map(|(_, disk)| RoundTrip {
+        let with_write = outcome.slowest_disk.map(|(_, disk)| RoundTrip {
             name: "a round trip with a forced write",
             time: typical.time.saturating_add(disk.busy.saturating_add(disk.waited) / disk.writes),
             ..typical
@@ -90,7 +89,7 @@ pub(super) fn short_timeouts(run: &RunReport<'_>, options: &TunedOptions<'_>) ->
         if !affects_elections {
             return Some(diagnosis);
         }
-        if run.metric("leader.total_gap").is_some() && run.outcome.additions().first_leader.is_none() {
+        if run.metric("leader.total_gap").is_some() && run.outcome.first_leader.is_none() {
             diagnosis.text += ", and no leader was elected";
         }
         Some(options.with_cure(Tuning::Backoff, diagnosis))

@@ -8,7 +8,6 @@ use super::{is_of_safety, is_unsettled, suspects, try_longer_runs};
 use crate::run::has_expectation_on;
 use crate::run::repairs::{Repairs, Scope, describe_outage, has_heavy_loss};
 use quorate_check::Verdict;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
@@ -22,7 +21,7 @@ const HOW_TO_DECIDE: &str = "end it with \"for\", or expect the check to demand 
 /// Excuses the violations that an obstacle explains, and takes the excuse from those that it does not.
 pub(in crate::run) fn excuse_violations_that_await_repairs(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     excuse_if_cured(plan, job, report);
-    let is_obstructed = |finding: &Finding| finding.status == Status::Unpromised && finding.additions().is_obstructed;
+    let is_obstructed = |finding: &Finding| finding.status == Status::Unpromised && finding.is_obstructed;
     let obstructed: Vec<Finding> = open_findings(report).filter(is_obstructed).collect();
     for finding in obstructed {
         let reviewed = Run { plan, job, outcome: &report.outcome }.review_excuse(finding);
@@ -72,7 +71,7 @@ pub(super) fn withdraw_hindered_violations(plan: &Plan, job: &Job<'_>, report: &
 fn open_findings(report: &Report) -> impl Iterator<Item = Finding> {
     let outcome = &report.outcome;
     let open = report.checks.iter().filter(|check| check.verdict != Verdict::Ok);
-    let open = open.filter(|check| outcome.additions().cut_short.is_none() && !is_of_safety(outcome, check.name));
+    let open = open.filter(|check| outcome.cut_short.is_none() && !is_of_safety(outcome, check.name));
     open.map(|check| finding_of(check, outcome))
 }
 

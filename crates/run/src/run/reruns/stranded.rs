@@ -1,6 +1,5 @@
 //! Compares the replicas that have not converged with the links that still work. A finding without final states says little here.
 
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::fault::timeline::Connectivity;
@@ -13,7 +12,7 @@ const FOLLOWED_UPDATES_MAX: usize = 32;
 
 /// Whether two replicas differ although they reach each other, or one lacks an update of a node that reaches it.
 pub(super) fn is_stranded_among_connected(finding: &Finding, outcome: &Outcome, connectivity: &Connectivity) -> bool {
-    let states = &finding.additions().final_states;
+    let states = &finding.final_states;
     let mut state_by_group = ChunkMap::new();
     let mut grouped = states.iter().filter_map(|(node, state)| Some((connectivity.group_of(*node)?, *state)));
     let could_spread = |update: &UpdateCoverage| {
@@ -36,7 +35,7 @@ pub(super) fn is_explained_by_separation(finding: &Finding, outcome: &Outcome, c
 }
 
 fn missing_updates<'a>(finding: &Finding, outcome: &'a Outcome) -> impl Iterator<Item = &'a UpdateCoverage> {
-    let replica_count = finding.additions().final_states.len();
+    let replica_count = finding.final_states.len();
     let required = outcome.convergence.updates.iter().filter(|update| update.owed && !update.superseded && !update.gone);
     required.filter(move |update| (update.holders as usize) < replica_count)
 }

@@ -222,7 +222,7 @@ pub(crate) fn parse_behaviour(value: &SpannedValue<'_>) -> ParseResult<Behaviour
         return match value.one_of(names)? {
             "silent" => Ok(Behaviour::Silent),
             "equivocating" => Ok(Behaviour::Equivocating),
-            "twins" => Ok(Behaviour::twins(Behaviour::TWINS_PERIOD_DEFAULT)),
+            "twins" => Ok(Behaviour::Twins(Behaviour::TWINS_PERIOD_DEFAULT)),
             "delaying" => Err(value.problem("needs a delay; write { delaying = \"50ms\" }")),
             name => Err(value.problem(format!("needs a probability; write {{ {name} = 0.1 }}"))),
         };
@@ -238,8 +238,8 @@ pub(crate) fn parse_behaviour(value: &SpannedValue<'_>) -> ParseResult<Behaviour
         "equivocating" => Ok(Behaviour::Equivocating),
         "replaying" => positive_probability().map(Behaviour::Replaying),
         "forging" => positive_probability().map(Behaviour::Forging),
-        "falsifying" => positive_probability().map(Behaviour::falsifying),
-        "twins" => option.positive_duration().map(Behaviour::twins),
+        "falsifying" => positive_probability().map(Behaviour::Falsifying),
+        "twins" => option.positive_duration().map(Behaviour::Twins),
         other => Err(value.problem(format!("unknown behaviour {}", quoted(other)))),
     }
 }

@@ -50,9 +50,7 @@ fn late_rows(plan: &Plan, population: &Population, trace: &RequestTrace) -> Opti
 }
 
 fn uses_service_times(plan: &Plan) -> bool {
-    let exceptions = &plan.settings().services_by_kind;
-    let bypasses = |exception: &&KindService| exception.kind == KindService::CLIENT_REQUEST && exception.service.is_none();
+    let bypasses = |exception: &KindService| exception.kind == KindService::CLIENT_REQUEST && exception.service.is_none();
     let mut queueing_hosts = plan.hosts.iter().filter(|hosts| hosts.service.is_some());
-    queueing_hosts.any(|hosts| exceptions.iter().filter(bypasses).all(|exception| exception.nodes != hosts.nodes))
-        || plan.protocol.uses_recorded_service_times
+    queueing_hosts.any(|hosts| !hosts.services_by_kind.iter().any(bypasses)) || plan.protocol.uses_recorded_service_times
 }

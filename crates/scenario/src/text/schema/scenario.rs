@@ -4,7 +4,8 @@ use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, RANDOM_DURATION, T
 use super::declared::{Declared, optional, required};
 use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD};
 use crate::plan::{Ci, Plan};
-use crate::text::explore::{Bounds, UNSET};
+use crate::text::explore::UNSET;
+use quorate_engine::explore::Exploration;
 use crate::text::{clocks, disks};
 use crate::units::format_signed_duration;
 use quorate_engine::{clock::Spread, meter::WindowMargins, monitoring::AlertRule};
@@ -171,19 +172,19 @@ pub(crate) const ALERT: Section<AlertRule> = section![
 ];
 
 const BOUND: Codec<u32> = Codec { write: |count| (*count != UNSET).then_some(*count).into(), ..integer!(0..=1_000_000_u32) };
-pub const EXPLORE: Section<Bounds> = section![
-    optional("operations", BOUND, "Maximum number of client operations on a path. Default: the planned operations, and 2 more if there are clients.") => .1.operations,
-    defaulted!("timers", BOUND, 2, "Maximum number of timers that fire on a path, including timeouts of clients.") => .1.timers,
-    defaulted!("crashes", BOUND, 0, "Maximum number of crashes on a path.") => .0.crashes,
+pub const EXPLORE: Section<Exploration> = section![
+    optional("operations", BOUND, "Maximum number of client operations on a path. Default: the planned operations, and 2 more if there are clients.") => .operations,
+    defaulted!("timers", BOUND, 2, "Maximum number of timers that fire on a path, including timeouts of clients.") => .timers,
+    defaulted!("crashes", BOUND, 0, "Maximum number of crashes on a path.") => .bounds.crashes,
     defaulted!("restarts", FLAG, true,
         "Whether a crashed node may restart at any time. If not, the search also looks for states in which the live nodes can never decide.")
-    .hiding_default() => .1.allows_restarts,
-    defaulted!("losses", BOUND, 0, "Maximum number of lost messages on a path. Any message may be late without this.") => .0.losses,
-    defaulted!("duplicates", BOUND, 0, "Maximum number of messages on a path that arrive twice.") => .0.duplications,
-    defaulted!("lies", BOUND, 0, "Maximum number of forged messages on a path, from the nodes that a byzantine fault names.") => .1.lies,
-    optional("depth", BOUND, "Maximum number of steps of a path. Default: no limit.") => .0.depth,
-    defaulted!("states", integer!(1..=1_u64 << 31), 2000000, "The search gives up after this many states, and is undecided.") => .0.states,
-    defaulted!("final-states", FLAG, true, "Whether to run all checks in each state in which only timers and faults remain.") => .1.judges_final_states,
+    .hiding_default() => .allows_restarts,
+    defaulted!("losses", BOUND, 0, "Maximum number of lost messages on a path. Any message may be late without this.") => .bounds.losses,
+    defaulted!("duplicates", BOUND, 0, "Maximum number of messages on a path that arrive twice.") => .bounds.duplications,
+    defaulted!("lies", BOUND, 0, "Maximum number of forged messages on a path, from the nodes that a byzantine fault names.") => .lies,
+    optional("depth", BOUND, "Maximum number of steps of a path. Default: no limit.") => .bounds.depth,
+    defaulted!("states", integer!(1..=1_u64 << 31), 2000000, "The search gives up after this many states, and is undecided.") => .bounds.states,
+    defaulted!("final-states", FLAG, true, "Whether to run all checks in each state in which only timers and faults remain.") => .judges_final_states,
     ; reads_after: ("restarts", "final-states"); writes_after: ("restarts", "final-states")
 ];
 

@@ -127,7 +127,7 @@ fn result_digest<T>(groups: &[(String, Vec<T>)], digest_of: fn(&T) -> Digest, is
 /// Runs the groups, and draws the kind of figure that `--kind` selects, or else the default for these runs.
 fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, CliError> {
     let kind = match flags.kind {
-        None if groups[0].plan.settings().monitoring.is_none() => None,
+        None if groups[0].plan.settings.monitoring.is_none() => None,
         None | Some(PlotKind::Metrics) => return draw_metrics(flags, groups, &flags.y),
         Some(PlotKind::Cdf) => return draw_distribution(flags, groups),
         Some(PlotKind::Convergence) => Some(FigureKind::Convergence),

@@ -46,6 +46,7 @@ use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::{LeaderQuorum, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
+use quorate_engine::setup::Setup;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 use server::MultiPaxos;
@@ -122,7 +123,7 @@ impl Declaration for MultiPaxos {
         rules.promise(PROGRESS, unlimited_queues());
     }
 
-    fn leader_quorum(options: &Options, run: &quorate_engine::RunDescription) -> LeaderQuorum {
+    fn leader_quorum(options: &Options, run: &Setup) -> LeaderQuorum {
         LeaderQuorum::Nodes(options.quorums.phase_2(run.nodes) as u32)
     }
 

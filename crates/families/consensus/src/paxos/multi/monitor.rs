@@ -12,7 +12,8 @@ use crate::{CheckResult, ensure};
 use quorate::dense_map::DenseMap;
 use quorate_derive::Fact;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId, RunDescription};
+use quorate_engine::setup::Setup;
+use quorate_engine::{Monitor, NodeId};
 
 /// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
@@ -72,7 +73,7 @@ impl Monitor<MultiPaxos> for Invariants {
     const PROPERTIES: &'static [&'static str] =
         &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY, BALLOT_MONOTONE];
 
-    fn start(&mut self, run: &RunDescription) {
+    fn start(&mut self, run: &Setup) {
         self.consensus.begin(run, Instances::Slots, |_, value| super::state::value(value).digest());
     }
 

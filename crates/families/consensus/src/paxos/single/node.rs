@@ -16,8 +16,9 @@ use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
 use quorate::retransmission::Resends;
 use quorate_derive::Fact;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::setup::Setup;
 use quorate_engine::state::{InitialError, State, StateVariable};
-use quorate_engine::{ActionCheck, Actor, Context, Monitor, NodeId, OpId, PropertyViolation, RunDescription, StateSummary, Wire};
+use quorate_engine::{ActionCheck, Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
@@ -91,7 +92,7 @@ pub enum Fact {
 impl Monitor<Paxos> for ConsensusMonitor {
     const PROPERTIES: &'static [&'static str] = &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT];
 
-    fn start(&mut self, run: &RunDescription) {
+    fn start(&mut self, run: &Setup) {
         self.begin(run, Instances::Keys, |key, value| Some(super::state::command(key, value).wire_digest()));
     }
 

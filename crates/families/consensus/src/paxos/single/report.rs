@@ -16,7 +16,6 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::state::Datum;
 use quorate_engine::workload::ClientOperation;
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::registry::Job;
 use serde_json::{Value, json};
@@ -135,7 +134,7 @@ pub(super) fn narrower_updates(job: &Job<'_>) -> Option<String> {
     let mut keys = ChunkSet::new();
     let repeats_key =
         |operation: &ClientOperation| matches!(operation, ClientOperation::Update { key, .. } if !keys.insert(*key));
-    let fresh = &Writes::of(job.setup.settings()).fresh_populations;
+    let fresh = &job.setup.settings.writes.fresh_populations;
     let mut reusing = job.setup.populations.iter().filter(|population| !fresh.contains(&population.number));
     let key = if job.workload.iter().map(|scheduled| &scheduled.ask).any(repeats_key) {
         "workload.updates.key"

@@ -112,8 +112,8 @@ pub(super) fn build(settings: &mut Settings, job: &Job<'_>) -> Result<(), Option
     let pairs: u64 = services.iter().map(|service| service.callers.len() * service.nodes.len() as u64).sum();
     require(pairs <= PAIRS_MAX, "service", "more than 20 million pairs of replicas may call each other; write fewer replicas")?;
     (settings.services, settings.duration) = (services, job.setup.duration);
-    if job.setup.settings().window.is_some() {
-        settings.window = MeteredPeriod::union(&job.setup.settings().metered_periods);
+    if job.setup.settings.window.is_some() {
+        settings.window = MeteredPeriod::union(&job.setup.settings.metered_periods);
     }
     Ok(())
 }
@@ -146,7 +146,7 @@ fn place(tables: Vec<(&'static str, ServiceOptions)>) -> Vec<Service> {
 }
 
 fn fits_nodes(services: &[Service], job: &Job<'_>) -> bool {
-    let roles = &job.setup.settings().roles;
+    let roles = &job.setup.settings.roles;
     services.last().is_some_and(|last| last.nodes.end == job.setup.nodes)
         && services.iter().all(|service| roles.get(service.name).is_none_or(|nodes| *nodes == node_set(service)))
 }

@@ -147,7 +147,7 @@ pub(super) fn service_time() -> Condition {
 
 /// A recorded workload may bring service times of its own.
 fn takes_time(service: &Scope<'_>) -> bool {
-    let mut traces = service.job.setup.settings().request_traces.values();
+    let mut traces = service.job.setup.settings.request_traces.values();
     service.number("service-time") > 0.0 || traces.any(|trace| !trace.service_times.is_empty())
 }
 

@@ -3,7 +3,6 @@
 use super::rows::Row;
 use crate::run::RunReport;
 use crate::run::headlines::HeadlineRun;
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::seconds;
 use quorate_scenario::expect::RunResults;
@@ -61,7 +60,7 @@ impl<'r> HeadlineText<'r> {
     /// A protocol may have taken the names for its own metrics.
     fn row(&self, label: &'static str, value: Option<String>, metrics: &[&str], name: &'static str) -> Option<Row> {
         let is_headline = of_protocol(self.report.plan.protocol.0).any(|headline| headline.name == metrics[0]);
-        let of_protocol = self.report.outcome.additions().omissions.iter().filter(|(metric, _)| metrics.contains(metric));
+        let of_protocol = self.report.outcome.omissions.iter().filter(|(metric, _)| metrics.contains(metric));
         let omissions = metrics.iter().flat_map(|metric| self.run.value(metric).omissions());
         let mut notes = Vec::new();
         for note in omissions.chain(of_protocol.map(|(_, omission)| *omission)).map(note_on) {

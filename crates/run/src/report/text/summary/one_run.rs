@@ -17,7 +17,6 @@ use crate::report::text::key_metrics::{
 use crate::report::text::layout::Style;
 use crate::report::text::{describe_held, describe_held_counts, draws, faults, headline, hosted, monitoring};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
-use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::omissions::{Limit, Omission};
@@ -134,7 +133,7 @@ impl RunReport<'_> {
     /// The scenario's own measures, and then its protocol's. With an ending of its own, the headline measures say enough.
     fn rows_of_metrics(&self, metrics: &[KeyMetric]) -> Vec<Row> {
         let marks = Marks::of_run(self);
-        let says_enough = self.outcome.additions().ending.is_some();
+        let says_enough = self.outcome.ending.is_some();
         let is_shown = |metric: &KeyMetric| !is_headline(&metric.name) && (!says_enough || is_bounded(self.plan, &metric.name));
         let row = |metric: KeyMetric| Row {
             value: numbers::format_value(metric.value, metric.unit),
@@ -151,7 +150,7 @@ impl RunReport<'_> {
         facts.extend(self.describe_misplaced_leader().map(|line| ("Leader", line)));
         facts.extend(super::order_fact(self.plan, &self.check_results()));
         facts.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| ("Steps", line)));
-        let difference = self.outcome.additions().state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
+        let difference = self.outcome.state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
         facts.extend(difference.map(|line| ("Difference", line)));
         facts.extend(crate::report::data_files::facts(self.plan));
         facts.extend(hosted::course_facts(self.plan, &self.outcome));
@@ -208,7 +207,7 @@ impl RunReport<'_> {
     /// Leaves out what is only held up: by the end of the run, by a lasting fault, or by participants that the ending names.
     fn harm(&self, parts: &PartTables<'_>) -> Option<Fact> {
         let is_spreading = has_status(self, CONVERGES.name, Status::TooShort) || self.outcome.faults().lasting_fault().is_some();
-        let has_blocked = self.outcome.additions().doubts.iter().any(|doubt| doubt.until.is_none());
+        let has_blocked = self.outcome.doubts.iter().any(|doubt| doubt.until.is_none());
         harm_fact(self.plan, parts, |name, unit| {
             let is_premature = premature_metric_reason(name, self).is_some() || is_spreading && name == "updates.lost";
             let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
@@ -248,14 +247,14 @@ impl RunReport<'_> {
             true => self.outcome.ended,
             false => finding.times.iter().copied().chain(completions).max()?,
         };
-        let changes = &self.outcome.additions().leader_changes;
+        let changes = &self.outcome.leader_changes;
         let [.., (_, old), (since, new)] = changes[..changes.partition_point(|(since, _)| *since <= at)] else { return None };
         Some(format!("the last change of leader until then: from {old} to {new} at {}", format_nanos(since.0)))
     }
 
     fn describe_misplaced_leader(&self) -> Option<String> {
-        let first = self.outcome.additions().first_leader.map(|(node, _)| node);
-        let placed = locate(self.plan, self.plan.settings().first_leader.filter(|placed| Some(*placed) != first)?);
+        let first = self.outcome.first_leader.map(|(node, _)| node);
+        let placed = locate(self.plan, self.plan.settings.first_leader.filter(|placed| Some(*placed) != first)?);
         let first = first.map_or_else(|| "no leader".to_string(), |node| format!("first leader {}", locate(self.plan, node)));
         Some(format!("{first}, although first-leader names {placed}"))
     }
