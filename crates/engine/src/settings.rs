@@ -18,9 +18,9 @@ use crate::state::log::StateDetail;
 use crate::time::{Nanos, Time};
 use crate::timer_storm::TimerStormLimits;
 use crate::wire::ValueSize;
-use crate::workload::Writes;
 use crate::workload::{LoadModel, Population, RequestTrace};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Optional settings of a run. The default changes nothing.
@@ -63,6 +63,12 @@ pub struct Settings {
     pub one_at_a_time: BTreeSet<u32>,
     /// The lowest key that a population draws, by the population's number. Default: 0.
     pub first_keys: BTreeMap<u32, u32>,
+    /// The numbers of the populations whose updates each take a key that no update has had.
+    pub fresh_populations: BTreeSet<u32>,
+    /// The fresh keys of planned operations. Those of the populations follow.
+    pub planned_fresh_keys: Range<u32>,
+    /// Whether the `amount` of each planned update is the value that it writes, or 0 for a fresh value.
+    pub amounts_are_values: bool,
     /// The recorded requests that a population replays, by the population's number.
     pub request_traces: BTreeMap<u32, Arc<RequestTrace>>,
     /// The bodies of the requests that the workload spells out, in JSON. Only the protocol reads them.
@@ -100,7 +106,6 @@ pub struct Settings {
     /// From this time on, a link loses or changes a message only because of a fault, or if it loses all.
     pub lossless_links_from: Option<Time>,
     pub event_queries: Option<Arc<EventQueries>>,
-    pub writes: Writes,
     pub initial: Option<Initial>,
     pub steps: Vec<NamedStep>,
     /// If set, a trace also keeps a [log of states](crate::trace::Trace::state_log).

@@ -4,12 +4,12 @@
 use crate::registry::{ClientOperation, Job, JobError};
 use quorate_engine::setup::PlannedOperation;
 use quorate_engine::wire::Wire;
-use quorate_engine::workload::writes::written_value;
+use quorate_engine::workload::written_value;
 use std::borrow::Cow;
 
 fn given_value(job: &Job<'_>, index: usize) -> Option<u64> {
     match job.workload[index].ask {
-        ClientOperation::Update { amount, .. } if job.setup.settings.writes.amounts_are_values => Some(amount as u64),
+        ClientOperation::Update { amount, .. } if job.setup.settings.amounts_are_values => Some(amount as u64),
         _ => None,
     }
 }

@@ -27,9 +27,6 @@ pub const OPERATION: &str = "operation";
 /// The key of the bodies of all requests in the evidence of a recorded run.
 pub const BODIES: &str = "the bodies";
 
-/// An operation with this key has the first of the [bodies](crate::registry::Job::request_bodies), one with the next key the second, and so on.
-pub const FIRST_BODY_KEY: u32 = 0xF000_0000;
-
 /// The checks that a hang violates: of a class in Python, and of a program.
 pub const HANDLERS_RETURN: &str = "handlers-return";
 pub const YIELDS: &str = "yields";

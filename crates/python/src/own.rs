@@ -7,7 +7,7 @@ use quorate_engine::random::mix;
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{OpId, Sink, Wire};
 use quorate_harness::body_template::{Source, Template};
-use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION};
+use quorate_harness::hosted::OPERATION;
 use quorate_harness::objects::Object;
 use quorate_harness::options::{Field, OptionError, OptionValue};
 use quorate_harness::registry::Job;
@@ -132,12 +132,11 @@ impl Operations {
     }
 
     pub(crate) fn request(&self, number: u64, operation: &ClientOperation) -> Result<OwnRequest, String> {
-        let (key, is_read) = match operation {
-            ClientOperation::Read { key } => (key, true),
-            ClientOperation::Update { key, .. } => (key, false),
-            _ => return Own::request(number, operation),
-        };
-        let body = match key.checked_sub(FIRST_BODY_KEY).and_then(|index| self.listed.get(index as usize)) {
+        let is_read = operation.is_read();
+        if !is_read && !operation.is_update() {
+            return Own::request(number, operation);
+        }
+        let body = match operation.body(&self.listed) {
             Some(listed) if listed["type"].is_string() => listed.clone(),
             Some(_) => return Err(NEEDS_TYPE.to_string()),
             None => self.draw(is_read, &mut Draws { random: mix(self.seed, number), next_unique: number })?,

@@ -4,7 +4,6 @@
 mod population;
 mod request_generator;
 mod request_trace;
-pub mod writes;
 mod zipf;
 
 use crate::id::{NodeId, NodeSet};
@@ -15,9 +14,9 @@ pub use population::{
 };
 pub(crate) use request_generator::RequestGenerator;
 pub(crate) use request_trace::RecordedCosts;
+use request_trace::ValueFinder;
 pub use request_trace::{RecordedOperation, RequestTrace};
 use std::rc::Rc;
-pub(crate) use writes::Writes;
 pub use zipf::Zipf;
 
 /// A protocol-independent client operation. Each protocol converts it into its own request type or rejects it.
@@ -79,6 +78,12 @@ pub enum ClientOperation {
     },
     /// An administrative command to the cluster.
     Administer(AdminCommand),
+    /// A request that the scenario spells out, for a program or a class with operations of its own.
+    Body {
+        /// An index into the run's list of request bodies.
+        index: u32,
+        is_read: bool,
+    },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -136,9 +141,24 @@ pub enum Access {
 }
 
 impl ClientOperation {
+    /// Whether this is a single read, of a key or with a body.
+    pub fn is_read(&self) -> bool {
+        matches!(self, ClientOperation::Read { .. } | ClientOperation::Body { is_read: true, .. })
+    }
+
+    /// Whether this is a single update, of a key or with a body.
+    pub fn is_update(&self) -> bool {
+        matches!(self, ClientOperation::Update { .. } | ClientOperation::Body { is_read: false, .. })
+    }
+
+    /// The operation's entry in the run's list of request bodies, if it has one.
+    pub fn body<'b, B>(&self, bodies: &'b [B]) -> Option<&'b B> {
+        if let ClientOperation::Body { index, .. } = self { bodies.get(*index as usize) } else { None }
+    }
+
     pub fn access(&self) -> Access {
         match self {
-            ClientOperation::Read { .. } => Access::Read,
+            _ if self.is_read() => Access::Read,
             ClientOperation::Transaction(parts) if parts.iter().all(|part| part.access() == Access::Read) => Access::Read,
             ClientOperation::Administer(_) => Access::Administer,
             _ => Access::Write,
@@ -160,12 +180,12 @@ impl ClientOperation {
     /// The name for use in error messages, including its article.
     pub fn name(&self) -> &'static str {
         match self {
-            ClientOperation::Update { .. } => "an update",
+            ClientOperation::Update { .. } | ClientOperation::Body { is_read: false, .. } => "an update",
             ClientOperation::Remove { .. } => "a removal",
             ClientOperation::Clear { .. } => "a clear operation",
             ClientOperation::Edit { .. } => "a text edit",
             ClientOperation::Move { .. } => "a tree move",
-            ClientOperation::Read { .. } => "a read",
+            ClientOperation::Read { .. } | ClientOperation::Body { is_read: true, .. } => "a read",
             ClientOperation::CompareAndSet { .. } => "a compare-and-set",
             ClientOperation::Transaction(_) => "a transaction",
             ClientOperation::Acquire { .. } | ClientOperation::Release { .. } => "a lock operation",
@@ -173,6 +193,11 @@ impl ClientOperation {
             ClientOperation::Administer(_) => "a membership change",
         }
     }
+}
+
+/// The value that a request writes, which is the last one that its encoding marks.
+pub fn written_value(request: &impl Wire) -> Option<u64> {
+    ValueFinder::scan(request).values.last().copied()
 }
 
 /// The client operations of a run, for a protocol with the request type `R`.

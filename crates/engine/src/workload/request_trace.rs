@@ -75,7 +75,7 @@ impl RecordedCosts {
 
     /// Gives this size to the value that the request writes.
     pub(crate) fn add_size(&mut self, request: &impl Wire, size: u32) {
-        self.sizes.extend(super::writes::written_value(request).map(|value| (value, size)));
+        self.sizes.extend(super::written_value(request).map(|value| (value, size)));
     }
 
     #[inline]

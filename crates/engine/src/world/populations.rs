@@ -113,7 +113,7 @@ pub(super) fn build_populations<R>(
             first_client,
             arrival_count: 0,
             started_count: 0,
-            fresh_key_count: run.settings.writes.fresh_populations.contains(&population.number).then_some(0),
+            fresh_key_count: run.settings.fresh_populations.contains(&population.number).then_some(0),
             operations_left,
             retry_tokens: RETRY_TOKENS_MAX,
         });
@@ -223,7 +223,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             None => state.generator.next_operation(index_in_population, operation_number, row, last_seen, client, lock),
         };
         if let (None, Some(own_count)) = (&listed, state.fresh_key_count) {
-            let mut used = self.run.settings.writes.planned_fresh_keys.clone();
+            let mut used = self.run.settings.planned_fresh_keys.clone();
             used.end += self.populations.iter().filter_map(|state| state.fresh_key_count).sum::<u32>();
             let (state, first_unused) = (&mut self.populations[population as usize], used.end);
             state.generator.assign_fresh_keys(index_in_population, operation_number, &mut client_operation, &mut used);

@@ -6,7 +6,7 @@ use super::failure::run;
 use super::{Shrinker, Shrunk};
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
-use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel};
+use quorate_engine::workload::{ListedOperation, LoadModel};
 use quorate_harness::hosted::{CHECK, OPERATION, WORKLOAD};
 use quorate_run::schedule::parse_json_scenario;
 use quorate_scenario::expect::Claim;
@@ -23,7 +23,7 @@ const FAULT: &str = "fault";
 const WORKLOADS_WITH_FINAL_READS: [&str; 7] = ["broadcast", "g-set", "g-counter", "pn-counter", "kafka", "queue", "watch"];
 
 fn is_read(entry: &OperationEntry) -> bool {
-    matches!(entry.ask, ClientOperation::Read { .. })
+    entry.ask.is_read()
 }
 
 impl Shrinker<'_> {
@@ -165,7 +165,7 @@ fn has_final_reads(plan: &Plan) -> bool {
 fn last_update(plan: &Plan) -> Nanos {
     let updates = plan.asks.iter().filter(|entry| !is_read(entry));
     let planned = updates.map(|entry| entry.at.0 + entry.every.unwrap_or(0) * u64::from(entry.count - 1));
-    let is_update = |listed: &&ListedOperation| !matches!(listed.operation, ClientOperation::Read { .. });
+    let is_update = |listed: &&ListedOperation| !listed.operation.is_read();
     let sent = plan.populations.iter().filter_map(|entry| match &entry.population.load_model {
         LoadModel::Listed { operations } => operations.iter().rfind(is_update).map(|last| last.at.0),
         _ => Some(entry.population.until.0),

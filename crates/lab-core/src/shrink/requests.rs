@@ -7,7 +7,7 @@ use quorate_engine::workload::{ListedOperation, LoadModel};
 use quorate_harness::hosted::OPERATION;
 use quorate_harness::options::OptionValue;
 use quorate_run::schedule::bodies::Bodies;
-use quorate_scenario::plan::{Plan, body_of};
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 use std::ops::RangeInclusive;
 
@@ -59,7 +59,7 @@ fn vary(original: &Plan, mut rng: Rng) -> Plan {
     for entry in &mut plan.populations {
         let LoadModel::Listed { operations } = &mut entry.population.load_model else { continue };
         operations.retain_mut(|listed| {
-            if let Some(mut body) = body_of(&listed.operation, bodies).cloned() {
+            if let Some(mut body) = listed.operation.body(bodies).cloned() {
                 for (field, own, range) in amounts(original, &body) {
                     let higher = own.saturating_add_unsigned(rng.below(range.end().abs_diff(own).saturating_add(1)));
                     body[field] = [own, higher, *range.end()][rng.below(3) as usize].into();
@@ -84,7 +84,7 @@ fn vary(original: &Plan, mut rng: Rng) -> Plan {
 fn merges(plan: &Plan) -> Vec<Plan> {
     let (bodies, mut plans) = (&plan.request_bodies(), Vec::new());
     for (population, operations) in listed(plan) {
-        let body = |index: usize| body_of(&operations[index].operation, bodies);
+        let body = |index: usize| operations[index].operation.body(bodies);
         let is_alike = |first: usize, second: usize| {
             operations[first].to == operations[second].to
                 && body(first).zip(body(second)).is_some_and(|(first, second)| first["type"] == second["type"])

@@ -263,7 +263,10 @@ fn for_each_key_in(operation: &mut ClientOperation, change: &mut impl FnMut(&mut
             }
         }
         // These operations have no key to renumber. The keys of `Move` identify tree nodes and must not change.
-        ClientOperation::Edit { .. } | ClientOperation::Move { .. } | ClientOperation::Administer(_) => {}
+        ClientOperation::Edit { .. }
+        | ClientOperation::Move { .. }
+        | ClientOperation::Administer(_)
+        | ClientOperation::Body { .. } => {}
     }
 }
 

@@ -6,7 +6,7 @@ use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 use quorate_harness::body_template::{Source, Template};
-use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, PROBE, WORKLOAD};
+use quorate_harness::hosted::{OPERATION, PROBE, WORKLOAD};
 use quorate_harness::options::{OptionError, OptionValue};
 use quorate_harness::registry::Job;
 use serde_json::Value;
@@ -155,7 +155,7 @@ impl Operations {
         let mut generated = job.setup.populations.iter().filter(|clients| is_generated(clients)).peekable();
         let lacks_updates = generated.peek().is_some()
             && generated.all(|clients| clients.mix.updates == 0)
-            && job.workload.iter().all(|planned| is_a_read(&planned.ask));
+            && job.workload.iter().all(|planned| planned.ask.is_read());
         match self.declared.iter().find(|own| lacks_updates && own.weight > 0 && !own.is_read) {
             Some(idle) => Err(OptionError::at(
                 &format!("{OPERATION}.{}", idle.name),
@@ -184,15 +184,10 @@ impl Operations {
         self.listed_elements.contains(&value)
     }
 
-    fn listed_body(&self, operation: &ClientOperation) -> Option<&Value> {
-        let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
-        self.listed.get(key.checked_sub(FIRST_BODY_KEY)? as usize)
-    }
-
     /// Says why no request can be made of the operation, as far as the scenario's own are concerned.
     pub(crate) fn refusal(&self, operation: &ClientOperation) -> Option<String> {
-        let is_read = is_a_read(operation);
-        match self.listed_body(operation) {
+        let is_read = operation.is_read();
+        match operation.body(&self.listed) {
             Some(body) => self.refusal_of_body(body, is_read),
             None if self.workload != OWN || self.total_weight(is_read) > 0 => None,
             None if self.declared.is_empty() => {
@@ -234,14 +229,14 @@ impl Operations {
 
     /// The body of the request and whether it is the scenario's own. `None` if the built-in workload has to build it.
     pub(crate) fn body(&self, operation: &ClientOperation, is_planned: bool, draws: &mut Draws) -> Option<(Value, bool)> {
-        if let Some(body) = self.listed_body(operation) {
+        if let Some(body) = operation.body(&self.listed) {
             return Some((body.clone(), !self.is_built_in(kind_of(body))));
         }
         let is_access = matches!(operation, ClientOperation::Read { .. } | ClientOperation::Update { .. });
         if !is_access || is_planned && self.workload != OWN {
             return None;
         }
-        let is_read = is_a_read(operation);
+        let is_read = operation.is_read();
         let mut rest = draws.below(self.total_weight(is_read).into()) as u64;
         let drawn = self.declared.iter().filter(|own| own.is_read == is_read).find(|own| {
             let is_drawn = rest < own.weight;
@@ -254,10 +249,6 @@ impl Operations {
 
 pub(super) fn is_generated(clients: &Population) -> bool {
     !matches!(clients.load_model, LoadModel::Listed { .. })
-}
-
-fn is_a_read(operation: &ClientOperation) -> bool {
-    matches!(operation, ClientOperation::Read { .. })
 }
 
 /// A transaction has nulls, which TOML lacks. The other workloads have several rounds, or requests that depend on earlier replies.

@@ -17,7 +17,6 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
-use quorate_harness::hosted::FIRST_BODY_KEY;
 use quorate_harness::registry::Job;
 pub(crate) use replies::{check_message_id, check_reply};
 use serde_json::{Value, json};
@@ -54,7 +53,7 @@ impl Request {
     }
 
     pub(crate) fn is_read(&self) -> bool {
-        matches!(self.operation, ClientOperation::Read { .. })
+        self.operation.is_read()
     }
 }
 
@@ -129,8 +128,8 @@ const SIGNED_DELTAS: &[i64] = &[1, -2, 3, -4, 2, -5, 4, -1, 0, -3];
 
 /// Converts an operation into a request that [`Clients::prepare`] completes.
 pub(crate) fn request(workload: &str, number: u64, operation: &ClientOperation) -> Result<Request, String> {
-    use ClientOperation::{Acquire, CompareAndSet, Read, Release, Remove, Transaction, Update};
-    let is_access = |operation: &ClientOperation| matches!(operation, Read { .. } | Update { .. });
+    use ClientOperation::{Acquire, CompareAndSet, Release, Remove, Transaction, Update};
+    let is_access = |operation: &ClientOperation| operation.is_read() || operation.is_update();
     let is_supported = match (workload, operation) {
         ("g-counter", Update { amount, .. }) => *amount >= 0,
         ("pn-counter", Remove { .. }) | ("lin-kv", CompareAndSet { .. }) => true,
@@ -238,7 +237,7 @@ fn stride(job: &Job<'_>) -> u64 {
     fn highest(operation: &ClientOperation) -> u32 {
         match operation {
             ClientOperation::Read { key } | ClientOperation::Update { key, .. } | ClientOperation::CompareAndSet { key, .. } => {
-                Some(*key).filter(|key| *key < FIRST_BODY_KEY).unwrap_or(0)
+                *key
             }
             ClientOperation::Transaction(parts) => parts.iter().map(highest).max().unwrap_or(0),
             _ => 0,

@@ -1,7 +1,6 @@
 //! Spells out the requests that a program's clients have drawn, so that each keeps its values when others are removed.
 
 use quorate_engine::workload::ClientOperation;
-use quorate_harness::hosted::FIRST_BODY_KEY;
 use quorate_scenario::plan::Plan;
 use serde_json::Value;
 
@@ -18,15 +17,14 @@ impl Bodies {
         if body.is_null() {
             return;
         }
-        let (key, is_read) = (FIRST_BODY_KEY + self.0.len() as u32, matches!(operation, ClientOperation::Read { .. }));
-        *operation = if is_read { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } };
+        *operation = ClientOperation::Body { index: self.0.len() as u32, is_read: operation.is_read() };
         self.0.push(body.to_string());
     }
 
     /// Gives each entry of the plan that stands for one update its body. `sent` has the body of each operation of the run.
     pub(super) fn assign_planned(&mut self, plan: &mut Plan, sent: &Value) {
         let mut is_taken = vec![false; plan.workload.len()];
-        for entry in plan.asks.iter_mut().filter(|entry| matches!(entry.ask, ClientOperation::Update { .. })) {
+        for entry in plan.asks.iter_mut().filter(|entry| entry.ask.is_update()) {
             let is_single = entry.count == 1 && entry.from.len() == 1;
             let is_its = |number: &usize| {
                 let planned = &plan.workload[*number];

@@ -81,7 +81,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     let paths: Vec<String> = generating_populations(plan).map(|(index, _)| format!("workload.clients[{index}].keys")).collect();
     // Ranges of keys that lie side by side would come to overlap.
     let has_ranges = plan.settings.first_keys.values().any(|first| *first > 0);
-    if !paths.is_empty() && !has_ranges && plan.settings.writes.fresh_populations.is_empty() {
+    if !paths.is_empty() && !has_ranges && plan.settings.fresh_populations.is_empty() {
         keys.push(DrawableKey { paths, ..key(KEYS.to_string(), Kind::Keys, true) });
     }
     keys

@@ -234,15 +234,6 @@ pub struct Ci {
 }
 
 impl Plan {
-    /// Each run starts from these settings.
-    pub fn settings(&self) -> &Settings {
-        &self.links.settings
-    }
-
-    pub fn settings_mut(&mut self) -> &mut Settings {
-        &mut self.links.settings
-    }
-
     /// The bodies of the requests that the workload spells out.
     pub fn request_bodies(&self) -> Vec<serde_json::Value> {
         quorate_harness::hosted::parse_bodies(&self.settings.request_bodies)
@@ -506,10 +497,4 @@ impl Plan {
             self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
         }
     }
-}
-
-/// The body that an operation's key stands for. `bodies` is the result of [`Plan::request_bodies`].
-pub fn body_of<'b>(operation: &ClientOperation, bodies: &'b [serde_json::Value]) -> Option<&'b serde_json::Value> {
-    let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
-    bodies.get(key.checked_sub(quorate_harness::hosted::FIRST_BODY_KEY)? as usize)
 }

@@ -2,7 +2,7 @@
 
 use super::request_trace::trace_json;
 use super::{JsonTable, nodes_json};
-use crate::plan::{PopulationEntry, body_of};
+use crate::plan::PopulationEntry;
 use crate::text::latency::random_duration_json;
 use crate::text::schema::workload::{ASK, CLIENTS, MIX};
 use crate::units::{Rate, format_rate};
@@ -46,7 +46,7 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         LoadModel::Closed { think_time } => table.with("think", random_duration_json(think_time)),
         LoadModel::Listed { .. } => table,
     };
-    let is_fresh = settings.writes.fresh_populations.contains(&population.number);
+    let is_fresh = settings.fresh_populations.contains(&population.number);
     let keys = if is_fresh { "fresh".into() } else { keys_json(&population.keys, settings.first_key(population)) };
     table
         .with_some("trace", trace.map(|trace| trace_json(trace)))
@@ -59,10 +59,12 @@ fn listed_operation_json(listed: &ListedOperation, bodies: &[Value]) -> Value {
     let table =
         JsonTable::default().with("at", format_duration(listed.at.0)).with("client", listed.client).with("to", listed.to.0);
     let first_node = |nodes: &NodeSet| nodes.iter().next().map(|node| node.0);
-    let body_or = |key: u32| body_of(&listed.operation, bodies).cloned().unwrap_or(key.into());
     let table = match &listed.operation {
-        ClientOperation::Read { key } => table.with("read", body_or(*key)),
-        ClientOperation::Update { key, .. } => table.with("update", body_or(*key)),
+        ClientOperation::Read { key } => table.with("read", *key),
+        ClientOperation::Update { key, .. } => table.with("update", *key),
+        ClientOperation::Body { index, is_read } => {
+            table.with(if *is_read { "read" } else { "update" }, bodies[*index as usize].clone())
+        }
         ClientOperation::Remove { key, .. } => table.with("remove", *key),
         ClientOperation::CompareAndSet { key, .. } => table.with("cas", *key),
         ClientOperation::Acquire { key, .. } => table.with("lock", *key),

@@ -11,8 +11,7 @@ mod steering;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::{Draws, fresh_keys};
-use crate::plan::{OperationEntry, Plan, body_of};
+use crate::plan::{Draws, OperationEntry, Plan, fresh_keys};
 use crate::text::divisions::needs_lists;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
@@ -24,9 +23,9 @@ use crate::units::float_to_rational;
 pub(crate) use clients::keys_json;
 use quorate_engine::id::NodeSet;
 use quorate_engine::monitoring::Monitoring;
+use quorate_engine::setup::Settings;
 use quorate_engine::setup::{HostGroup, OverflowPolicy, TimePerByte};
 use quorate_engine::time::format_duration;
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, TextEdit};
 use quorate_harness::options::OptionValue;
 use quorate_harness::registry::ClientOperation;
@@ -279,18 +278,17 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 
 fn workload_json(plan: &Plan) -> JsonTable {
     let (bodies, settings) = (&plan.request_bodies(), &plan.settings);
-    let writes = &settings.writes;
-    let has_fresh_keys = !writes.planned_fresh_keys.is_empty() || !writes.fresh_populations.is_empty();
+    let has_fresh_keys = !settings.planned_fresh_keys.is_empty() || !settings.fresh_populations.is_empty();
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks
             .iter()
             .filter(|entry| is_kind(&entry.ask))
-            .map(|entry| operation_json(entry, bodies, writes))
+            .map(|entry| operation_json(entry, bodies, settings))
             .collect::<Vec<Value>>()
     };
     JsonTable::default()
-        .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
-        .with("reads", entries_of_kind(|operation| matches!(operation, ClientOperation::Read { .. })))
+        .with("updates", entries_of_kind(ClientOperation::is_update))
+        .with("reads", entries_of_kind(ClientOperation::is_read))
         .with_items("removes", entries_of_kind(|operation| matches!(operation, ClientOperation::Remove { .. })))
         .with_items("clears", entries_of_kind(|operation| matches!(operation, ClientOperation::Clear { .. })))
         .with_items("edits", entries_of_kind(|operation| matches!(operation, ClientOperation::Edit { .. })))
@@ -298,24 +296,23 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("transactions", entries_of_kind(|operation| matches!(operation, ClientOperation::Transaction(_))))
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
-        .with_some("first-fresh-key", has_fresh_keys.then_some(writes.planned_fresh_keys.start))
+        .with_some("first-fresh-key", has_fresh_keys.then_some(settings.planned_fresh_keys.start))
         .with_some("contacts", settings.contacts.as_ref().map(nodes_json))
         .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, settings, bodies)))
         .with_section(&WORKLOAD.settings(), settings)
 }
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.
-fn operation_json(entry: &OperationEntry, bodies: &[Value], writes: &Writes) -> Value {
-    let key_json = |key: &u32| fresh_keys::word_for(*key, writes).map_or(Value::from(*key), Value::from);
+fn operation_json(entry: &OperationEntry, bodies: &[Value], settings: &Settings) -> Value {
+    let key_json = |key: &u32| fresh_keys::word_for(*key, settings).map_or(Value::from(*key), Value::from);
     let table = JsonTable::default()
         .with("at", format_duration(entry.at.0))
         .with("from", nodes_json(&entry.from))
         .with("count", entry.count)
         .with_some("every", entry.every.map(format_duration));
-    let body = body_of(&entry.ask, bodies);
     let table = match &entry.ask {
-        _ if body.is_some() => table.with_some("body", body.cloned()),
-        ClientOperation::Update { key, amount } if writes.amounts_are_values => {
+        ClientOperation::Body { .. } => table.with_some("body", entry.ask.body(bodies).cloned()),
+        ClientOperation::Update { key, amount } if settings.amounts_are_values => {
             table.with("key", key_json(key)).with_some("value", (*amount > 0).then_some(*amount))
         }
         ClientOperation::Update { key, amount } | ClientOperation::Remove { key, amount } => {

@@ -42,6 +42,7 @@ const SKEW_MAX: f64 = 100.0;
 #[derive(Default)]
 pub(crate) struct PopulationSettings {
     pub(super) first_keys: BTreeMap<u32, u32>,
+    pub(super) fresh: BTreeSet<u32>,
     pub(super) traces: BTreeMap<u32, Arc<RequestTrace>>,
 }
 

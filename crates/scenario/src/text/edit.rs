@@ -82,7 +82,7 @@ fn edit_network(plan: &mut Plan, key: &str, table: &SpannedValue<'_>) -> Option<
 fn edit_clients(plan: &mut Plan, index: usize, key: &str, table: &SpannedValue<'_>) -> Option<()> {
     let number = plan.populations.get(index)?.population.number;
     let settings = &plan.settings;
-    if key == "keys" && (settings.first_keys.contains_key(&number) || settings.writes.fresh_populations.contains(&number)) {
+    if key == "keys" && (settings.first_keys.contains_key(&number) || settings.fresh_populations.contains(&number)) {
         return None;
     }
     edit_population(&mut plan.populations[index].population, key, table, plan.nodes, plan.duration)

@@ -1,7 +1,6 @@
 //! What follows from the requests and checks that a program's scenario states itself.
 //!
-//! [`ClientOperation`](quorate_harness::registry::ClientOperation) has no room for a body. So the run gets a list of all
-//! bodies that the workload spells out, and the key of an operation says which one it has.
+//! The run gets a list of all bodies that the workload spells out, and an operation holds an index into that list.
 
 use super::data::parse_data;
 use super::error::{ParseResult, Problems};
@@ -11,14 +10,14 @@ use crate::expect::{Claim, Expectation};
 use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
-use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
+use quorate_harness::hosted::{OPERATION, WORKLOAD};
 use quorate_harness::options::OptionValue;
 use quorate_harness::run::CONVERGES;
 
 /// The workload that has no requests but the scenario's.
 pub(crate) const OWN_WORKLOAD: &str = "own";
 
-/// The bodies of the workload in JSON. They are sorted, so that equal workloads have equal keys.
+/// The bodies of the workload in JSON. They are sorted, so that equal workloads have equal indices.
 pub(super) fn collect_bodies(root: &SpannedValue<'_>, choice: Option<&ProtocolChoice>, problems: &mut Problems) -> Vec<String> {
     let (Some(workload), Some(choice)) = (root.get("workload"), choice) else { return Vec::new() };
     let planned = ["updates", "reads"].into_iter().filter_map(|kind| workload.get(kind)).flat_map(|entries| entries.items());
@@ -36,11 +35,11 @@ pub(super) fn collect_bodies(root: &SpannedValue<'_>, choice: Option<&ProtocolCh
     bodies.into_iter().collect()
 }
 
-/// The key that stands for a body.
+/// The index of a body in the list of the run.
 pub(super) fn parse_body(value: &SpannedValue<'_>) -> ParseResult<u32> {
     // The list is empty if the protocol is unknown, which has been reported.
     let index = value.context.bodies.binary_search(&parse_data(value)?.to_string()).unwrap_or(0);
-    Ok(FIRST_BODY_KEY + index as u32)
+    Ok(index as u32)
 }
 
 /// Makes `own` the workload of a program whose options have operations and name no workload.

@@ -26,8 +26,7 @@ use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Ci, DataFiles, Memo, Plan, Region, engine_network};
-use quorate_engine::setup::Network;
-use quorate_engine::setup::Settings;
+use quorate_engine::setup::{Network, Settings};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::{Footprint, Protocol};
@@ -88,12 +87,21 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let section = root.get("workload").map(|section| section.with_bodies(&bodies));
-    let Workload { planned_operations, editing_session, mut populations, population_settings, contacts, writes } =
-        parse_workload(section, &cluster, default_contacts, duration, client_rtt(&network), problems);
+    let Workload {
+        planned_operations,
+        editing_session,
+        mut populations,
+        population_settings,
+        contacts,
+        planned_fresh_keys,
+        amounts_are_values,
+    } = parse_workload(section, &cluster, default_contacts, duration, client_rtt(&network), problems);
     protocol.iter().for_each(|choice| super::own_requests::weigh_operations(root, choice, &mut populations));
     settings.contacts = contacts;
     settings.request_bodies = bodies.as_slice().into();
-    settings.writes = writes;
+    settings.planned_fresh_keys = planned_fresh_keys;
+    settings.amounts_are_values = amounts_are_values;
+    settings.fresh_populations = population_settings.fresh;
     settings.first_keys = population_settings.first_keys;
     settings.request_traces = population_settings.traces;
     settings.one_at_a_time =
@@ -140,7 +148,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         return None;
     }
     let (mut workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref());
-    crate::plan::fresh_keys::assign(&mut workload, &settings.writes);
+    crate::plan::fresh_keys::assign(&mut workload, &settings);
     let plan = Plan {
         name: name?,
         duration,

@@ -39,11 +39,13 @@ fn parse_listed_operation(
         return Err(value.problem(format!("needs exactly one operation; write one of {}", OPERATION_KEYS.join(", "))));
     };
     let key = || operand.integer(0..=u32::MAX);
-    let key_or_body = || if operand.is_table() { super::own_requests::parse_body(operand) } else { key() };
     let node = || operand.integer(0..=node_count - 1).map(NodeId);
     let operation = match *name {
-        "read" => ClientOperation::Read { key: key_or_body()? },
-        "update" => ClientOperation::Update { key: key_or_body()?, amount: 1 },
+        "read" | "update" if operand.is_table() => {
+            ClientOperation::Body { index: super::own_requests::parse_body(operand)?, is_read: *name == "read" }
+        }
+        "read" => ClientOperation::Read { key: key()? },
+        "update" => ClientOperation::Update { key: key()?, amount: 1 },
         "remove" => ClientOperation::Remove { key: key()?, amount: 1 },
         "cas" => ClientOperation::CompareAndSet { key: key()?, expected: None },
         "lock" => ClientOperation::Acquire { key: key()?, owner: 0 },
@@ -80,7 +82,7 @@ pub fn mix_of_operations(operations: &[ListedOperation]) -> OperationMix {
     let mut lengths = Vec::new();
     for listed in operations {
         let weight = match &listed.operation {
-            ClientOperation::Read { .. } => &mut mix.reads,
+            operation if operation.is_read() => &mut mix.reads,
             ClientOperation::Remove { .. } => &mut mix.removes,
             ClientOperation::CompareAndSet { .. } => &mut mix.cas,
             ClientOperation::Acquire { .. } => &mut mix.locks,

@@ -17,9 +17,9 @@ use crate::plan::{OperationEntry, PopulationEntry, SessionEntry};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, OperationMix, TextEdit};
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Maximum number of operations in a run.
@@ -67,7 +67,8 @@ pub(crate) struct Workload {
     pub(crate) population_settings: PopulationSettings,
     /// The nodes among which the populations choose; `None` for all.
     pub(crate) contacts: Option<quorate_engine::NodeSet>,
-    pub(crate) writes: Writes,
+    pub(crate) planned_fresh_keys: Range<u32>,
+    pub(crate) amounts_are_values: bool,
 }
 
 /// Parses the section. `client_rtt` is the mean round-trip time between a client and its home replica.
@@ -94,7 +95,7 @@ pub(crate) fn parse_workload(
     }
     let mut workload = Workload { populations, population_settings, ..others };
     if problems.list.is_empty() {
-        workload.writes = problems.record(writes.finish(&section, &workload)).unwrap_or_default();
+        problems.record(writes.finish(&section, &mut workload));
     }
     workload
 }
@@ -166,7 +167,7 @@ fn check_no_other_writes(
     populations: &[PopulationEntry],
 ) -> ParseResult<()> {
     let is_read_only = |mix: OperationMix| OperationMix { reads: 0, ..mix }.weights().iter().all(|weight| *weight == 0);
-    let conflicting = match entries.iter().find(|entry| !matches!(entry.ask, ClientOperation::Read { .. })) {
+    let conflicting = match entries.iter().find(|entry| !entry.ask.is_read()) {
         Some(entry) => entry.ask.name(),
         None if populations.iter().all(|entry| is_read_only(entry.population.mix)) => return Ok(()),
         None => "clients that write",
@@ -239,13 +240,15 @@ fn parse_interval(
     )))
 }
 
-pub(super) fn parse_key(value: &SpannedValue<'_>) -> ParseResult<u32> {
-    if let Some(body) = value.get("body") {
-        return match value.get("key").or_else(|| value.get("amount")) {
-            Some(other) => Err(other.problem("has no effect beside body; remove it")),
-            None => super::own_requests::parse_body(&body),
-        };
-    }
+/// The index of the entry's body, if it has one.
+pub(super) fn parse_body_of(value: &SpannedValue<'_>) -> ParseResult<Option<u32>> {
+    value.optional("body", |body| match value.get("key").or_else(|| value.get("amount")) {
+        Some(other) => Err(other.problem("has no effect beside body; remove it")),
+        None => super::own_requests::parse_body(body),
+    })
+}
+
+fn parse_key(value: &SpannedValue<'_>) -> ParseResult<u32> {
     Ok(value.optional("key", |key| key.integer(0..=u32::MAX))?.unwrap_or(0))
 }
 

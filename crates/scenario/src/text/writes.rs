@@ -5,13 +5,12 @@ use super::nodes::Cluster;
 use super::request_trace::{highest_drawn_key, highest_planned_key};
 use super::schema::workload::FRESH_ELEMENTS;
 use super::spanned_value::SpannedValue;
-use super::workload::{Workload, parse_key};
+use super::workload::{Workload, parse_body_of};
 use crate::numbers::{count_with_noun, format_count};
 use crate::plan::OperationEntry;
 use crate::plan::fresh_keys::{ADDED, FRESH};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::id::NodeSet;
-use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 
 /// Leaves room for the other values of a run within 32 bits.
@@ -77,7 +76,8 @@ impl WriteParser {
             return Ok(vec![entry]);
         }
         let (count, is_update) = (entry.from.len() * u64::from(entry.count), matches!(entry.ask, Update { .. }));
-        let keys = self.parse_keys(written, count, is_update)?;
+        let body = parse_body_of(written)?;
+        let keys = if body.is_some() { Vec::new() } else { self.parse_keys(written, count, is_update)? };
         let values = if is_update && self.has_values { self.parse_values(written, count)? } else { Vec::new() };
         if self.names_elements && matches!(entry.ask, Remove { .. }) && written.get("key").is_none() && keys == [0] {
             written.warn("without a key, this removes the element 0; write the key of an addition");
@@ -90,6 +90,9 @@ impl WriteParser {
         }
         let mut entries = if keys.len().max(values.len()) > 1 { split(&entry) } else { vec![entry] };
         for (index, entry) in entries.iter_mut().enumerate() {
+            if let Some(index) = body {
+                entry.ask = ClientOperation::Body { index, is_read: !is_update };
+            }
             if let Update { key, .. } | Remove { key, .. } | Read { key } | Clear { key } = &mut entry.ask {
                 *key = keys[index % keys.len()];
             }
@@ -104,7 +107,6 @@ impl WriteParser {
     fn parse_keys(&mut self, entry: &SpannedValue<'_>, count: u64, is_update: bool) -> ParseResult<Vec<u32>> {
         let (word, other_word) = if is_update { ("fresh", "added") } else { ("added", "fresh") };
         match entry.get("key") {
-            _ if entry.get("body").is_some() => return Ok(vec![parse_key(entry)?]),
             None if self.is_fresh_by_default && self.has_fresh_updates => {}
             None => {
                 self.repeated_count += if is_update { count } else { 0 };
@@ -149,30 +151,31 @@ impl WriteParser {
     }
 
     /// `workload` has been parsed from `section` without a problem.
-    pub(super) fn finish(self, section: &SpannedValue<'_>, workload: &Workload) -> ParseResult<Writes> {
+    pub(super) fn finish(self, section: &SpannedValue<'_>, workload: &mut Workload) -> ParseResult<()> {
         if self.repeats_by_default && self.repeated_count >= SUSPICIOUS_ADDITIONS_MIN {
             let (count, advice) =
                 (format_count(self.repeated_count), "write key = \"fresh\" for a new one each time, or key = 0");
             section.require("updates")?.warn(&format!("{count} updates all add the element 0; {advice}"));
         }
-        let mut writes = Writes { amounts_are_values: self.has_values, ..Writes::default() };
+        workload.amounts_are_values = self.has_values;
         let entries = section.list_at("clients");
         for (index, population) in workload.populations.iter().map(|entry| &entry.population).enumerate() {
             let trace = workload.population_settings.traces.get(&population.number);
             let draws_keys =
                 trace.is_none_or(|trace| trace.keys.is_empty()) && !matches!(population.load_model, LoadModel::Listed { .. });
             if draws_keys && self.takes_fresh_keys(entries.get(index).unwrap_or(section), population)? {
-                writes.fresh_populations.insert(population.number);
+                workload.population_settings.fresh.insert(population.number);
             }
         }
         let first = section.optional("first-fresh-key", |first| first.integer(0..=FIRST_FRESH_KEY_MAX))?;
-        if self.fresh_count > 0 || !writes.fresh_populations.is_empty() {
-            let first = first.unwrap_or_else(|| highest_written_key(workload, &writes).map_or(0, |key| key.saturating_add(1)));
+        if self.fresh_count > 0 || !workload.population_settings.fresh.is_empty() {
+            let first = first.unwrap_or_else(|| highest_written_key(workload).map_or(0, |key| key.saturating_add(1)));
             if first > FIRST_FRESH_KEY_MAX {
                 return Err(section.problem("no fresh keys are left above the others; write first-fresh-key = 1000000"));
             }
-            writes.planned_fresh_keys = first..first + self.fresh_count as u32;
-            let fresh = first..if writes.fresh_populations.is_empty() { writes.planned_fresh_keys.end } else { ADDED };
+            workload.planned_fresh_keys = first..first + self.fresh_count as u32;
+            let fresh =
+                first..if workload.population_settings.fresh.is_empty() { workload.planned_fresh_keys.end } else { ADDED };
             let is_taken =
                 |entry: &OperationEntry| matches!(entry.ask, ClientOperation::Update { key, .. } if fresh.contains(&key));
             if let Some(written) = section.get("first-fresh-key").filter(|_| workload.planned_operations.iter().any(is_taken)) {
@@ -181,7 +184,7 @@ impl WriteParser {
         } else if let Some(first) = section.get("first-fresh-key") {
             first.warn("has no effect, because no update takes a fresh key; remove it");
         }
-        Ok(writes)
+        Ok(())
     }
 
     fn takes_fresh_keys(&self, entry: &SpannedValue<'_>, population: &Population) -> ParseResult<bool> {
@@ -218,14 +221,14 @@ fn split(entry: &OperationEntry) -> Vec<OperationEntry> {
 }
 
 /// The highest key that an update may have without being fresh.
-fn highest_written_key(workload: &Workload, writes: &Writes) -> Option<u32> {
+fn highest_written_key(workload: &Workload) -> Option<u32> {
     let is_update =
         |entry: &&OperationEntry| matches!(entry.ask, ClientOperation::Update { .. } | ClientOperation::Transaction(_));
     let planned = workload.planned_operations.iter().filter(is_update).map(std::slice::from_ref).filter_map(highest_planned_key);
     let settings = &workload.population_settings;
     let generated = workload.populations.iter().filter_map(|entry| {
         let Population { number, mix, .. } = &entry.population;
-        if mix.updates | mix.cas | mix.transactions == 0 || writes.fresh_populations.contains(number) {
+        if mix.updates | mix.cas | mix.transactions == 0 || settings.fresh.contains(number) {
             return None;
         }
         let recorded = settings.traces.get(number).and_then(|trace| trace.keys.iter().copied().max());

@@ -38,7 +38,7 @@ impl quorate::options::Options for RaftOptions {
     const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        if job.setup.settings.writes.amounts_are_values {
+        if job.setup.settings.amounts_are_values {
             let message = "this protocol finds an operation by the value that it broadcasts; remove the key value".to_string();
             return Err(OptionError { field: "workload.updates", message });
         }

@@ -36,6 +36,8 @@ pub(super) struct Summary {
 
 #[derive(Default)]
 struct Keys {
+    /// Each distinct body counts as a key.
+    bodies: HashSet<u32>,
     single: HashSet<u32>,
     /// The first key of each range, and the one after its last.
     ranges: Vec<(u64, u64)>,
@@ -63,7 +65,7 @@ impl Summary {
                 summary.rotating_clients += u64::from(population.clients);
             }
             loads.push(Load::of(plan, population));
-            if plan.settings.writes.fresh_populations.contains(&population.number) {
+            if plan.settings.fresh_populations.contains(&population.number) {
                 summary.has_fresh_keys = true;
             } else {
                 keys.add_population(plan, population);
@@ -147,6 +149,10 @@ impl Keys {
             ClientOperation::Clear { key } => (7, Some(key)),
             ClientOperation::Edit { .. } => (8, None),
             ClientOperation::Move { key, .. } => (9, Some(key)),
+            ClientOperation::Body { index, is_read } => {
+                self.bodies.insert(*index);
+                (if *is_read { 0 } else { 1 }, None)
+            }
         };
         self.single.extend(key);
         kind
@@ -168,7 +174,7 @@ impl Keys {
     fn count(mut self) -> u64 {
         self.ranges.extend(self.single.iter().map(|key| (u64::from(*key), u64::from(*key) + 1)));
         self.ranges.sort_unstable();
-        let (mut count, mut counted_until) = (0, 0);
+        let (mut count, mut counted_until) = (self.bodies.len() as u64, 0);
         for (first, end) in self.ranges {
             count += end.saturating_sub(first.max(counted_until));
             counted_until = end.max(counted_until);

@@ -1,11 +1,11 @@
 //! Numbers the keys of all traces of a scenario, so that equal texts are one key and no text gets a key that is otherwise in use.
 
 use super::ParsedTrace;
+use crate::plan::fresh_keys::ADDED;
 use crate::plan::{OperationEntry, PopulationEntry};
 use crate::text::error::ParseResult;
 use quorate_engine::collections::{CompactSort, HashMap, HashSet};
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
-use quorate_harness::hosted::FIRST_BODY_KEY;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -110,7 +110,7 @@ fn highest_key(operation: &ClientOperation) -> Option<u32> {
         | ClientOperation::Update { key, .. }
         | ClientOperation::Remove { key, .. }
         | ClientOperation::Clear { key }
-        | ClientOperation::CompareAndSet { key, .. } => Some(*key).filter(|key| *key < FIRST_BODY_KEY),
+        | ClientOperation::CompareAndSet { key, .. } => Some(*key).filter(|key| *key < ADDED),
         ClientOperation::Transaction(parts) => parts.iter().filter_map(highest_key).max(),
         _ => None,
     }
