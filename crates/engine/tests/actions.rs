@@ -1,7 +1,7 @@
 //! Tests the checks of actions on both engines and in exhaustive search, with a protocol whose requests are its effects.
 
 use quorate_engine::actions::{DURABLE_PROMISES, Input, Invariant, LEADER_ACTIONS, PromiseResult, Reply, Step, require_durable};
-use quorate_engine::explore::SearchBounds;
+use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{PlannedOperation, Setup, Workload};
@@ -218,8 +218,7 @@ fn evidence_names_the_message_its_recipient_and_the_record() {
 #[test]
 fn a_search_finds_the_order_in_which_a_promise_overtakes_its_write() {
     let bounds = SearchBounds { depth: 10, states: 10_000, losses: 0, duplications: 0, crashes: 0 };
-    let (violation, _) =
-        erased::explore::<Scripted>(&setup(), &(), workload("af s"), &bounds).violation.expect("s may come first");
+    let (violation, _) = explore::<Scripted>(&setup(), &(), workload("af s"), &bounds).violation.expect("s may come first");
     assert_eq!(violation.broken.property, DURABLE_PROMISES);
 }
 

@@ -222,7 +222,7 @@ pub struct Job<'a> {
 }
 
 impl Job<'_> {
-    /// The bodies of the requests that the workload spells out. See [`crate::hosted::FIRST_BODY_KEY`].
+    /// The bodies of the requests that the workload spells out. See [`ClientOperation::Body`].
     pub fn request_bodies(&self) -> Vec<serde_json::Value> {
         crate::hosted::parse_bodies(&self.setup.settings.request_bodies)
     }

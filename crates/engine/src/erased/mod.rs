@@ -14,7 +14,6 @@ mod values;
 
 use crate::actor::Actor;
 use crate::drivers::stepper::Stepper;
-use crate::explore::{SearchBounds, SearchResult};
 use crate::ledger::Ledger;
 use crate::outcome::RunError;
 use crate::replay::{self, Recording};
@@ -52,16 +51,6 @@ pub fn trace<A: Actor>(
     describe_operations: &dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>,
 ) -> Result<(Run<A>, Trace), RunError> {
     ErasedJob::new::<A>(setup.clone(), options, workload).trace(selection, describe_operations)
-}
-
-/// The same as [`crate::explore::explore`].
-pub fn explore<A: Actor>(
-    setup: &Setup,
-    options: &A::Options,
-    workload: Workload<A::Request>,
-    bounds: &SearchBounds,
-) -> SearchResult {
-    ErasedJob::new::<A>(setup.clone(), options, workload).explore(bounds)
 }
 
 /// Like [`replay::replay`].

@@ -100,13 +100,9 @@ pub struct NemesisContext<'a> {
 }
 
 impl Nemesis {
-    /// Generates the faults of the run with this seed, in ascending order of time.
-    pub fn schedule(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
-        self.schedule_with_branches(seed, &[], context)
-    }
-
-    /// Like [`Nemesis::schedule`], for a run with these branches. A branch changes no fault up to its moment.
-    pub fn schedule_with_branches(&self, seed: u64, branches: &[Branch], context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
+    /// Generates the faults of the run with this seed and these branches, in ascending order of time. A branch changes no fault up
+    /// to its moment.
+    pub fn schedule(&self, seed: u64, branches: &[Branch], context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
         self.schedule_around(seed, branches, context, &[(Time::ZERO, ScenarioFaults::new(context.scenario_faults))])
     }
 

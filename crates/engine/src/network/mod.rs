@@ -1,5 +1,5 @@
 //! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
-//! queues, the link's own [`rules`], and the [`degradations`] that faults have added. A link that keeps the [`order`] of messages
+//! queues, the link's own `rules`, and the `degradations` that faults have added. A link that keeps the `order` of messages
 //! may then delay it further, and so may the [`inbound`] queues.
 //!
 //! Each message has one random number, its `draw`. Further independent values are derived from the draw and an index, called

@@ -57,7 +57,7 @@ impl Retries {
 pub struct RetryCounts(Vec<Retries>);
 
 impl RetryCounts {
-    /// `kind` is an index into [`Ledger::kinds`].
+    /// `kind` is an index into [`crate::ledger::Ledger::kinds`].
     pub fn of_kind(&self, kind: usize) -> Retries {
         self.0.get(kind).copied().unwrap_or_default()
     }

@@ -1,7 +1,7 @@
 //! The wait graph of a traced run: for each handler, what it waited for, and on behalf of which operations. The bills of
 //! `docs/latency.md` are paths in this graph. Unlike a trace, it has no contents, and it splits a delivery into its queues.
 //!
-//! A new kind of wait is a variant of [`Delay`], and a step that [`WaitRecorder`] adds.
+//! A new kind of wait is a variant of [`Delay`], and a step that `WaitRecorder` adds.
 
 mod clients;
 mod holds;

@@ -11,6 +11,6 @@ fn schedules_match_golden_values() {
     let context = NemesisContext { regions: &regions, ..plain_context(5) };
     let nemesis = Nemesis { swarm: true, max_unavailable: Some(2), ..nemesis_until(10 * SECOND, all_kinds(5)) };
     let lines: Vec<String> =
-        nemesis.schedule(42, &context).iter().map(|entry| format!("{} {}\n", entry.at.0, entry.fault)).collect();
+        nemesis.schedule(42, &[], &context).iter().map(|entry| format!("{} {}\n", entry.at.0, entry.fault)).collect();
     assert_eq!(lines.concat(), include_str!("golden.txt"), "{}", lines.concat());
 }

@@ -30,7 +30,7 @@ fn combined_kinds_have_the_same_schedules_as_separate_ones() {
         let nemesis_with =
             |kinds: &[FaultKind]| Nemesis { swarm, kinds: kinds.to_vec(), ..nemesis_until(60 * SECOND, Vec::new()) };
         for seed in 0..effort(2, 60) {
-            let faults_with = |kinds: &[FaultKind]| nemesis_with(kinds).schedule(seed, &context);
+            let faults_with = |kinds: &[FaultKind]| nemesis_with(kinds).schedule(seed, &[], &context);
             let separate_faults: Vec<ScheduledFault> = kinds.chunks(1).flat_map(faults_with).collect();
             let expected = faults_by_node(&separate_faults);
             assert_eq!(faults_by_node(&faults_with(&kinds)), expected, "seed {seed}");
@@ -44,8 +44,8 @@ fn combined_kinds_have_the_same_schedules_as_separate_ones() {
 fn adding_a_node_does_not_change_the_churn_of_others() {
     let churn_among = |nodes| nemesis_until(90 * SECOND, vec![fault_kind(0, nodes, churn(Absence::Left))]);
     for seed in 0..30 {
-        let six_nodes = faults_by_node(&churn_among(6).schedule(seed, &plain_context(8)));
-        let seven_nodes = faults_by_node(&churn_among(7).schedule(seed, &plain_context(8)));
+        let six_nodes = faults_by_node(&churn_among(6).schedule(seed, &[], &plain_context(8)));
+        let seven_nodes = faults_by_node(&churn_among(7).schedule(seed, &[], &plain_context(8)));
         let without_last_node: Vec<_> = seven_nodes.into_iter().filter(|(_, description)| !description.contains("n6")).collect();
         assert_eq!(six_nodes, without_last_node);
     }
@@ -55,7 +55,7 @@ fn adding_a_node_does_not_change_the_churn_of_others() {
 fn affected_nodes_do_not_depend_on_the_duration() {
     let crash_kind = |duration| periodic(5 * SECOND, duration, fault_kind(0, 9, Pattern::Crash(UnsyncedTail::Lost)));
     let crashes = |duration, seed| {
-        let faults = nemesis_until(60 * SECOND, vec![crash_kind(duration)]).schedule(seed, &plain_context(9));
+        let faults = nemesis_until(60 * SECOND, vec![crash_kind(duration)]).schedule(seed, &[], &plain_context(9));
         faults.into_iter().filter(|entry| entry.fault.name() == "crash").map(|entry| entry.fault).collect::<Vec<_>>()
     };
     for seed in 0..30 {

@@ -48,7 +48,7 @@ fn durations_and_intervals_follow_their_distributions() {
     let context = NemesisContext { regions: &regions, ..plain_context(5) };
     for pattern in sample(2, patterns_with_duration()) {
         let name = pattern.name();
-        let faults = nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(11, &context);
+        let faults = nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(11, &[], &context);
         // Starts and ends of a kind's episodes alternate. The last episode may be cut short.
         let times = fault_times(&faults);
         let durations = times.chunks_exact(2).map(|episode| episode[1] - episode[0]);
@@ -61,14 +61,14 @@ fn durations_and_intervals_follow_their_distributions() {
 #[test]
 fn instant_faults_follow_their_intervals() {
     for pattern in [Pattern::Wipe, Pattern::Corrupt(1)] {
-        let times = fault_times(&nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(3, &plain_context(5)));
+        let times = fault_times(&nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(3, &[], &plain_context(5)));
         assert_matches_cdf("intervals", times.windows(2).map(|pair| pair[1] - pair[0]).collect(), exponential_cdf(2 * SECOND));
     }
 }
 
 #[test]
 fn churn_of_each_node_follows_its_distributions() {
-    let faults = nemesis_until(END_NS, vec![fault_kind(0, 6, churn(Absence::Left))]).schedule(5, &plain_context(6));
+    let faults = nemesis_until(END_NS, vec![fault_kind(0, 6, churn(Absence::Left))]).schedule(5, &[], &plain_context(6));
     let (mut up_durations, mut away_durations) = (Vec::new(), Vec::new());
     let mut last_changes: BTreeMap<u32, u64> = (0..6).map(|node| (node, 5 * SECOND)).collect();
     for entry in faults.iter().filter(|entry| entry.at.0 < END_NS) {
@@ -87,7 +87,7 @@ fn flapping_links_follow_their_distributions() {
     let pattern = Pattern::FlappingLink { down, up: uniform(10 * MILLISECOND, 20 * MILLISECOND) };
     // Episodes of 100 s at intervals of 10 s, so that few failures are cut short by the end of an episode.
     let flapping = periodic(10 * SECOND, 100 * SECOND, fault_kind(0, 5, pattern));
-    let faults = nemesis_until(effort(END_NS / 50, END_NS), vec![flapping]).schedule(8, &plain_context(5));
+    let faults = nemesis_until(effort(END_NS / 50, END_NS), vec![flapping]).schedule(8, &[], &plain_context(5));
     let times = fault_times(&faults);
     let down_durations: Vec<u64> =
         times.chunks_exact(2).map(|outage| outage[1] - outage[0]).filter(|down| *down >= 50 * MILLISECOND).collect();
@@ -114,7 +114,7 @@ fn crash_storms_follow_their_distributions() {
     let (gap, down) = (uniform(100 * MILLISECOND, 300 * MILLISECOND), uniform(10 * MILLISECOND, 700 * MILLISECOND));
     let storm_pattern = Pattern::CrashStorm { gap, down, tail: UnsyncedTail::Torn };
     let storm_kind = periodic(10 * SECOND, 20 * SECOND, fault_kind(0, 9, storm_pattern));
-    let faults = nemesis_until(END_NS / 4, vec![storm_kind]).schedule(2, &plain_context(9));
+    let faults = nemesis_until(END_NS / 4, vec![storm_kind]).schedule(2, &[], &plain_context(9));
     let mut crash_times: BTreeMap<u32, u64> = BTreeMap::new();
     let (mut gaps, mut down_durations, mut last_crash, mut down_count_max) = (Vec::new(), Vec::new(), 0, 0);
     for entry in faults.iter().filter(|entry| entry.at.0 < END_NS / 4) {
@@ -139,7 +139,7 @@ fn crash_storms_follow_their_distributions() {
 fn rolling_restarts_affect_each_node_once_in_order() {
     let rolling_pattern = Pattern::RollingRestart { gap: RandomDuration::constant(2 * SECOND), tail: UnsyncedTail::Lost };
     let rolling_kind = periodic(60 * SECOND, 500 * MILLISECOND, fault_kind(0, 5, rolling_pattern));
-    let faults = nemesis_until(200 * SECOND, vec![rolling_kind]).schedule(1, &plain_context(5));
+    let faults = nemesis_until(200 * SECOND, vec![rolling_kind]).schedule(1, &[], &plain_context(5));
     let lines: Vec<String> = faults.iter().map(|entry| format!("{} {}", entry.at.0 / MILLISECOND, entry.fault)).collect();
     let episode = |start_ms: u64| {
         (0..5).flat_map(move |node| {
@@ -154,6 +154,6 @@ fn rolling_restarts_affect_each_node_once_in_order() {
 #[test]
 fn episodes_end_with_the_nemesis() {
     let long_pause = periodic(SECOND, END_NS, fault_kind(0, 3, Pattern::Pause));
-    let faults = nemesis_until(30 * SECOND, vec![long_pause]).schedule(1, &plain_context(3));
+    let faults = nemesis_until(30 * SECOND, vec![long_pause]).schedule(1, &[], &plain_context(3));
     assert_eq!(faults.iter().map(|entry| entry.at.0).collect::<Vec<_>>(), [6 * SECOND, 30 * SECOND]);
 }

@@ -59,7 +59,7 @@ fn single_patterns_are_consistent_and_end_in_time() {
         let nemesis = nemesis_until(END_NS, vec![FaultKind { node_count: 2, ..kind }]);
         let mut fault_count = 0;
         for seed in 0..effort(10, 100) {
-            let faults = nemesis.schedule(seed, &three_regions());
+            let faults = nemesis.schedule(seed, &[], &three_regions());
             fault_count += faults.len();
             let times = faults.iter().map(|entry| entry.at.0);
             assert!(times.clone().min().is_none_or(|first_ns| first_ns >= 5 * SECOND), "{name}: too early");
@@ -75,7 +75,7 @@ fn single_patterns_are_consistent_and_end_in_time() {
 fn combined_patterns_are_consistent_and_end_in_time() {
     let nemesis = nemesis_until(END_NS, all_kinds(NODES));
     for seed in 0..effort(5, 300) {
-        let faults = nemesis.schedule(seed, &three_regions());
+        let faults = nemesis.schedule(seed, &[], &three_regions());
         assert!(faults.len() > 200);
         let model = replay(&faults, NODES, |at, model| assert!(model.is_initial() || at.0 < END_NS));
         assert!(model.is_initial(), "seed {seed}");
@@ -89,7 +89,7 @@ fn the_limit_on_unavailable_nodes_holds() {
         for seed in 0..effort(3, 150) {
             let nemesis =
                 Nemesis { max_unavailable: Some(limit), swarm: seed % 2 == 0, ..nemesis_until(END_NS, all_kinds(NODES)) };
-            let faults = nemesis.schedule(seed, &three_regions());
+            let faults = nemesis.schedule(seed, &[], &three_regions());
             fault_count += faults.len();
             replay(&faults, NODES, |at, model| {
                 assert!(model.count_unavailable() <= limit as usize, "seed {seed}, {at}: {model:?}");
@@ -112,10 +112,10 @@ fn ending_a_fault_does_not_end_those_of_other_kinds() {
     for seed in 0..effort(10, 100) {
         let separate_schedules: Vec<Vec<ScheduledFault>> = kinds
             .iter()
-            .map(|kind| Nemesis { kinds: vec![kind.clone()], ..all_kinds_nemesis.clone() }.schedule(seed, &plain_context(4)))
+            .map(|kind| Nemesis { kinds: vec![kind.clone()], ..all_kinds_nemesis.clone() }.schedule(seed, &[], &plain_context(4)))
             .collect();
         // At all times, each node must have the most severe of the states that the kinds would give it on their own.
-        replay(&all_kinds_nemesis.schedule(seed, &plain_context(4)), 4, |at, model| {
+        replay(&all_kinds_nemesis.schedule(seed, &[], &plain_context(4)), 4, |at, model| {
             let mut expected = vec![Presence::Up; 4];
             for faults in &separate_schedules {
                 let earlier_faults: Vec<ScheduledFault> = faults.iter().filter(|entry| entry.at <= at).cloned().collect();
@@ -139,7 +139,7 @@ fn random_faults_do_not_conflict_with_scheduled_faults() {
     for seed in 0..effort(6, 200) {
         nemesis.swarm = seed % 3 == 0;
         let mut all_faults = scenario_faults.clone();
-        all_faults.extend(nemesis.schedule(seed, &context));
+        all_faults.extend(nemesis.schedule(seed, &[], &context));
         assert!(all_faults.len() > scenario_faults.len());
         all_faults.sort_by_key(|entry| entry.at);
         // Node 6 is initially absent, because its first fault is to join.
@@ -182,7 +182,7 @@ fn the_initial_drift_of_clocks_is_restored() {
     for seed in 0..50 {
         let key = RandomStreams::from_seed(seed).stream(Purpose::Clock);
         let (mut started_count, mut ended_count) = (0, 0);
-        for entry in nemesis.schedule(seed, &context) {
+        for entry in nemesis.schedule(seed, &[], &context) {
             let Fault::Drift(nodes, ppb) = &entry.fault else { panic!("{entry:?}") };
             if *ppb == 300_000 {
                 started_count += nodes.len();
@@ -211,7 +211,7 @@ fn overlapping_partitions_have_at_most_64_classes() {
     let mut observed_max = 0;
     for seed in 0..effort(1, 10) {
         let context = NemesisContext { has_clients: seed % 2 == 0, regions: &regions, ..plain_context(NODE_COUNT) };
-        replay(&nemesis.schedule(seed, &context), NODE_COUNT, |at, model| {
+        replay(&nemesis.schedule(seed, &[], &context), NODE_COUNT, |at, model| {
             observed_max = observed_max.max(model.count_classes());
             assert!(model.count_classes() + usize::from(context.has_clients) <= 65, "seed {seed}, {at}");
             assert!(model.count_classes() <= 64);
@@ -230,7 +230,7 @@ fn a_leader_fault_and_its_end_share_a_target_number() {
     ];
     let nemesis = Nemesis { max_unavailable: Some(2), ..nemesis_until(END_NS, kinds) };
     for seed in 0..100 {
-        let faults = nemesis.schedule(seed, &plain_context(NODES));
+        let faults = nemesis.schedule(seed, &[], &plain_context(NODES));
         let mut dynamic_fault_count_max = 0;
         let model = replay(&faults, NODES, |at, model| {
             dynamic_fault_count_max = dynamic_fault_count_max.max(model.dynamic_faults.len());
@@ -270,7 +270,7 @@ fn a_leader_fault_ends_at_the_node_where_it_started() {
         let (mut fault_count, mut affected) = (0, BTreeSet::new());
         for seed in 0..effort(10, 50) {
             let nemesis = nemesis_until(END_NS, vec![leader_kind(pattern.clone())]);
-            let faults = resolve_targets(&nemesis.schedule(seed, &plain_context(NODES)));
+            let faults = resolve_targets(&nemesis.schedule(seed, &[], &plain_context(NODES)));
             fault_count += faults.len();
             for entry in &faults {
                 affected.extend(entry.fault.affected_nodes().into_iter().flat_map(NodeSet::iter));
@@ -293,7 +293,7 @@ fn the_limit_on_unavailable_nodes_holds_for_any_leader() {
         let nemesis = Nemesis { max_unavailable: Some(limit), ..nemesis_until(END_NS, kinds.clone()) };
         let mut observed_max = 0;
         for seed in 0..effort(10, 150) {
-            let faults = resolve_targets(&nemesis.schedule(seed, &plain_context(NODES)));
+            let faults = resolve_targets(&nemesis.schedule(seed, &[], &plain_context(NODES)));
             // Ignore pauses: one kind may pause a node that another has crashed as the leader, which the model would reject.
             let without_pauses: Vec<ScheduledFault> =
                 faults.into_iter().filter(|entry| !matches!(entry.fault, Fault::Pause(_) | Fault::Resume(_))).collect();

@@ -17,7 +17,8 @@ fn partitions(shape: PartitionShape, nodes: u32, target_count: u32) -> Vec<Parti
     let kind = FaultKind { node_count: target_count, ..fault_kind(0, nodes, Pattern::Partition(vec![shape])) };
     let nemesis = nemesis_until(60 * SECOND, vec![kind]);
     // Each seed gives about 14 partitions. The checks take quadratic time, so large clusters use fewer seeds.
-    let faults = (0..if nodes > 20 { effort(1, 3) } else { effort(8, 40) }).flat_map(|seed| nemesis.schedule(seed, &context));
+    let faults =
+        (0..if nodes > 20 { effort(1, 3) } else { effort(8, 40) }).flat_map(|seed| nemesis.schedule(seed, &[], &context));
     faults.filter_map(|entry| if let Fault::Partition(_, partition) = entry.fault { Some(partition) } else { None }).collect()
 }
 
@@ -134,7 +135,7 @@ fn region_partitions_isolate_a_whole_region() {
 fn all_shapes_occur() {
     let nemesis = nemesis_until(3_000 * SECOND, vec![fault_kind(0, 5, Pattern::Partition(PartitionShape::ALL.to_vec()))]);
     let regions = [NodeSet::range(0, 2), NodeSet::range(2, 5)];
-    let faults = nemesis.schedule(1, &NemesisContext { regions: &regions, ..plain_context(5) });
+    let faults = nemesis.schedule(1, &[], &NemesisContext { regions: &regions, ..plain_context(5) });
     // Identify each shape by the sizes of its groups. Add 100 to the sizes of a one-way partition, to tell it apart.
     let shapes: BTreeSet<Vec<usize>> = faults
         .iter()

@@ -26,7 +26,7 @@ fn kinds_are_disabled_independently_and_have_five_rates() {
     for seed in 0..run_count {
         let count_faults = |index: usize| {
             let single_kind = Nemesis { kinds: vec![swarm.kinds[index].clone()], ..swarm.clone() };
-            single_kind.schedule(u64::from(seed), &plain_context(3)).len()
+            single_kind.schedule(u64::from(seed), &[], &plain_context(3)).len()
         };
         let fault_counts = [count_faults(0), count_faults(1), count_faults(2)];
         for (disabled_count, count) in disabled_counts.iter_mut().zip(fault_counts) {

@@ -447,7 +447,7 @@ impl Plan {
             scenario_faults: &self.timeline,
             first_number: self.faults.len() as u32,
         };
-        let schedule = || nemesis.schedule_with_branches(seed, branches, &context);
+        let schedule = || nemesis.schedule(seed, branches, &context);
         let memo = &self.nemesis_faults;
         if !memo.is_enabled() || !branches.is_empty() {
             return schedule();
