@@ -2,9 +2,10 @@
 
 use crate::common::{TestFolder, assert_contains, check, is_thorough, sample, tables, words};
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, SweepMeasure, SweepTable};
-use quorate_lab_core::sweep::{Axis, Column, Manifest, MetricSummary, Partitioning, PointSummary};
-use quorate_scenario::metrics::Unit;
+use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable};
+use quorate_lab_core::sweep::{Axis, Column, Manifest, Partitioning};
+use quorate_run::measure::{Estimate, Statistics};
+use quorate_scenario::metrics::{Unit, support};
 use quorate_scenario::statistics::Interval;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -176,33 +177,25 @@ fn constructed_sweep() -> Manifest {
 }
 
 /// Each interval reaches from minus half the mean to one and a half times the mean.
-fn summaries(column: Option<usize>) -> Vec<PointSummary> {
-    let metric = |mean: f64| {
-        let interval = Interval { low: -0.5 * mean, high: 1.5 * mean };
-        Some(MetricSummary {
-            values: 4,
-            mean,
-            interval,
-            stddev: None,
-            min: 0.0,
-            max: 2.0 * mean,
-            quantiles: [(mean, interval); 3],
-        })
+fn read(measures: &[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, String> {
+    let estimate = |mean: f64, Column { name, unit }: &Column| {
+        let interval = Some(Interval { low: -0.5 * mean, high: 1.5 * mean });
+        let statistics = Statistics { value: Some(mean), interval, count: 4, ..Statistics::default() };
+        Estimate::of(statistics, *unit, support(name, *unit))
     };
-    let summary =
-        |means: [f64; 4]| PointSummary { runs: 4, metrics: vec![metric(means[column.unwrap()])], ..PointSummary::default() };
-    MEANS.map(summary).into()
-}
-
-fn read(measure: &SweepMeasure) -> Result<Vec<PointSummary>, String> {
-    Ok(summaries(measure.column))
+    let of_measure = |measure: &&SweepMeasure| {
+        MEANS.map(|means| estimate(means[measure.column.unwrap()], &measure.manifest.columns[0])).into()
+    };
+    Ok(measures.iter().map(of_measure).collect())
 }
 
 #[test]
 fn overloaded_points_are_marked_and_intervals_stay_in_range() {
     let options =
         SweepFigureOptions { x: Some("ops.goodput".into()), y: Some("op.latency,availability".into()), ..Default::default() };
-    let chart = SweepChart::new(&constructed_sweep(), &options, &[]).unwrap().draw(&[], read).unwrap();
+    let manifest = constructed_sweep();
+    let source = SweepSource::without_plans(&manifest, &[]);
+    let [chart, _] = SweepChart::new(source, &options).unwrap().draw(&[], &mut read).unwrap();
     let rows = parse_csv(&chart.to_csv());
     let column = |name: &str| rows.iter().map(|row| row[name].as_str()).collect::<Vec<_>>();
     assert_eq!(column("overloaded"), ["0", "0", "1", "1"].repeat(2));
@@ -215,7 +208,7 @@ fn overloaded_points_are_marked_and_intervals_stay_in_range() {
     assert_has(&texts, &["overloaded"]);
     assert_contains(&chart.note, &["growing backlog: 2 points"]);
 
-    let table = SweepTable::new(&constructed_sweep(), &["availability".to_string()], &[]).unwrap().to_latex(&[], read).unwrap();
+    let table = SweepTable::new(source, &["availability".to_string()]).unwrap().measure(&[], &mut read).unwrap().to_latex();
     assert_contains(&table, &["200/s &  & 90.0", "[}0.0,\\,100.0]", "300/s & $\\dagger$ & 50.0", "$\\dagger$ Overloaded"]);
 }
 
@@ -274,12 +267,14 @@ fn markers_stand_above_their_ticks_and_equal_runs_have_no_bar() {
 #[test]
 fn a_point_without_a_value_is_marked_above_the_plot() {
     let options = SweepFigureOptions { y: Some("availability".into()), ..Default::default() };
-    let without_third = |measure: &SweepMeasure| {
-        let mut summaries = summaries(measure.column);
-        summaries[2].metrics = vec![None];
-        Ok::<_, String>(summaries)
+    let mut without_third = |measures: &[&SweepMeasure]| {
+        let mut lists = read(measures)?;
+        lists.iter_mut().for_each(|estimates| estimates[2].statistics = Statistics::default());
+        Ok::<_, String>(lists)
     };
-    let chart = SweepChart::new(&constructed_sweep(), &options, &[]).unwrap().draw(&[], without_third).unwrap();
+    let manifest = constructed_sweep();
+    let source = SweepSource::without_plans(&manifest, &[]);
+    let [chart, _] = SweepChart::new(source, &options).unwrap().draw(&[], &mut without_third).unwrap();
     assert_eq!(chart.plots[0].curves[0].missing, [300.0]);
     let (svg, rows) = (chart.to_svg(), parse_csv(&chart.to_csv()));
     assert_has(&texts(&svg), &["no value"]);

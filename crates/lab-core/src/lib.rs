@@ -4,7 +4,6 @@
 // Imports point down, and form no circle; scripts/check-layers tests that.
 
 // Layer: experiments
-#[doc(hidden)]
 pub mod bundle;
 pub mod compare;
 pub mod corrections;
@@ -19,8 +18,3 @@ pub mod steering;
 pub mod sweep;
 pub mod table;
 pub mod why;
-
-// Layer: the boundary
-mod compat;
-#[doc(hidden)]
-pub mod internal;

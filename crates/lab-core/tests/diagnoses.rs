@@ -1,11 +1,9 @@
 //! Tests that reports name the cause of a surprising cost, and stay silent on healthy runs.
 
 use crate::common::parse_scenario;
-use quorate_lab_core::internal::row_of;
 use quorate_run::report::text::Style;
 use quorate_run::run::diagnosis::DiagnosisTally;
-use quorate_run::run::plan_runs::RunSummary;
-use quorate_run::run::{Verify, run_seed};
+use quorate_run::run::{RunSummary, Verify, run_seed};
 use quorate_scenario::expect::{RunResults, StoppingRule};
 use quorate_scenario::plan::Plan;
 
@@ -101,9 +99,9 @@ fn nodes_that_a_full_disk_stopped_are_named() {
 fn reports_of_many_seeds_name_duelling_candidates() {
     let plan = plan("multi-paxos", 2, &["nodes=9", "network.latency=70ms"]);
     let runs = [1, 2].map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap());
-    let mut report = RunSummary::of(&plan, &runs.each_ref().map(row_of), StoppingRule::FixedSample);
+    let mut report = RunSummary::of(&plan, &runs.each_ref().map(|run| run.row()), StoppingRule::FixedSample);
     runs.iter().for_each(|run| report.diagnoses.add(DiagnosisTally::of(run)));
     let phrases = ["of 2 runs", "candidates interrupt each other", "election-min (150ms)", "candidate-backoff=true"];
-    assert_says(&report.short_text(Style::Plain), &phrases);
-    assert_says(&report.full_text(Style::Plain, &|_| String::new()), &phrases);
+    assert_says(&report.to_summary(Style::Plain), &phrases);
+    assert_says(&report.to_text(Style::Plain, &|_| String::new()), &phrases);
 }

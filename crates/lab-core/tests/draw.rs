@@ -8,7 +8,7 @@ use quorate_harness::options::conditions::{custom, is_on};
 use quorate_harness::prelude::*;
 use quorate_lab_core::shrink::{Request as ShrinkRequest, find_in_order, reduce};
 use quorate_run::report::text::Style;
-use quorate_run::run::{Verify, run_seed, run_seed_result, simulate};
+use quorate_run::run::{RunSummary, Verify, run_seed, run_seed_row, simulate};
 use quorate_run::schedule::{ScheduleScope, write_out};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
@@ -224,7 +224,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
             assert_eq!(simulate(other, seed).unwrap().digest, report.outcome.digest);
             assert_eq!(Vec::from_iter(other.for_seed(seed).options.iter()), Vec::from_iter(drawn.options.iter()));
         }
-        assert_eq!(run_seed_result(&plan, seed).unwrap(), report.brief());
+        assert_eq!(run_seed_row(&plan, seed).unwrap(), report.row());
         assert!(report.to_summary(Style::Plain).contains(&format!("batching ran on {} node", drawn.nodes)));
         assert_eq!(report.to_json()["drawn"].as_array().map_or(0, Vec::len), drawn.drawn_values.len());
         if seed % 4 == 1 {
@@ -237,9 +237,9 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
 #[ignore = "slow: only a complete reduction leaves a single option"]
 fn shrinking_leaves_the_option_that_matters() {
     let plan = parse(&scenario("draw = true", ""), &[]);
-    let fails = |seed: &u64| run_seed_result(&plan, *seed).unwrap().verdict == VerdictStatus::Failed;
+    let fails = |seed: &u64| run_seed_row(&plan, *seed).unwrap().verdict == VerdictStatus::Failed;
     let seed = (1..1_000).filter(|seed| plan.for_seed(*seed).drawn_values.len() > 6).find(fails).unwrap();
-    let reduction = reduce(&plan, seed, &ShrinkRequest::default(), &find_in_order).unwrap();
+    let reduction = reduce(&plan, seed, &ShrinkRequest::default(), &find_in_order, &|_| {}).unwrap();
     assert_eq!(reduction.drawn, ["batch = 2 instead of 16"]);
     assert_eq!(reduction.shrunk.plan.to_json()["draw"], Json::Null);
 }
@@ -279,9 +279,8 @@ fn the_nodes_follow_drawn_options_that_describe_them() {
 #[test]
 fn a_report_names_a_key_whose_values_were_all_refused() {
     let plan = parse(&scenario("draw = { only = ['spares'], among.quorum = [1, 2] }", ""), &[]);
-    let results: Vec<_> = (1..=20).map(|seed| run_seed_result(&plan, seed).unwrap()).collect();
-    let summary = quorate_run::run::summarise(&plan, &results, quorate_scenario::expect::StoppingRule::FixedSample)
-        .to_summary(Style::Plain);
+    let results: Vec<_> = (1..=20).map(|seed| run_seed_row(&plan, seed).unwrap()).collect();
+    let summary = RunSummary::of(&plan, &results, quorate_scenario::expect::StoppingRule::FixedSample).to_summary(Style::Plain);
     assert!(summary.contains("Drawn        1 of 2 keys; never quorum\n"), "{summary}");
 }
 
@@ -302,7 +301,7 @@ fn a_sequencer_promises_no_progress_if_late_messages_hold_up_its_heartbeats() {
 #[ignore = "slow: any step of the whole search could break a promise"]
 fn shrinking_stays_within_the_promises_that_the_failed_run_keeps() {
     let plan = parse_valid(include_str!("data/background-repair.toml"));
-    let reduction = reduce(&plan, plan.seed, &ShrinkRequest::default(), &find_in_order).unwrap();
+    let reduction = reduce(&plan, plan.seed, &ShrinkRequest::default(), &find_in_order, &|_| {}).unwrap();
     let broken = |plan: &Plan| -> BTreeSet<String> {
         let promises = quorate_scenario::draw::broken_promises(&plan.for_seed(plan.seed), plan.seed);
         promises

@@ -9,7 +9,7 @@ use quorate_engine::outcome::{ClockBound, FaultRecord, OperationStatus, StopReas
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{MessagePurpose, NodeId, Time};
 use quorate_protocols::registry::{ClientOperation, ScheduledOperation, protocols};
-use quorate_run::run::{ReportDetail, RunReport, Verify, run_seed, run_seed_result, run_seed_with_detail};
+use quorate_run::run::{ReportDetail, RunReport, Verify, run_seed, run_seed_row, run_seed_with_detail};
 use quorate_scenario::expect::{ExpectationVerdict, MessageFilter, MetricRef, MetricSource, VerdictStatus};
 use quorate_scenario::plan::{OperationEntry, Plan};
 use quorate_scenario::text::{Files, Origin, Override, PathBase, Source, required_files};
@@ -29,7 +29,7 @@ fn a_scenario_with_a_file_and_an_override_runs() {
     let plan = parse(&source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)));
     let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     assert_eq!((plan.nodes, report.verdict), (3, VerdictStatus::Held));
-    assert_eq!(run_seed_result(&plan, 1).unwrap().digest, report.outcome.digest);
+    assert_eq!(run_seed_row(&plan, 1).unwrap().digest, report.outcome.digest);
     assert!(run_seed_with_detail(&plan, 1, Verify::IfExpected, ReportDetail::History).unwrap().history.is_some());
 }
 

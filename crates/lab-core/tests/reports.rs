@@ -3,7 +3,7 @@
 use crate::common::{parse_scenario, parse_valid};
 use quorate_harness::judge::verdict::WORDING;
 use quorate_run::report::text::Style;
-use quorate_run::run::{Verify, run_seed, summarise};
+use quorate_run::run::{RunSummary, Verify, run_seed};
 use quorate_scenario::expect::{StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
@@ -208,7 +208,7 @@ fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let report_text = report.to_text(Style::Plain, "");
     let not_judged = &format!("  -     nothing-lost\n          not judged: {}asynchronous mode", WORDING.unpromised);
     assert!(report_text.contains(not_judged), "{report_text}");
-    let summary = summarise(&plan, &[report.brief()], StoppingRule::FixedSample).to_json();
+    let summary = RunSummary::of(&plan, &[report.row()], StoppingRule::FixedSample).to_json();
     let nothing_lost = summary["checks"].as_array().unwrap().iter().find(|check| check["name"] == "nothing-lost").unwrap();
     assert_eq!((nothing_lost["verdict"].as_str(), nothing_lost["not_judged"].as_u64()), (Some("not-judged"), Some(1)));
     assert!(nothing_lost["failures_below"].is_null());

@@ -6,7 +6,7 @@ use quorate_harness::objects::register::Register;
 use quorate_harness::options::{OptionRules, OptionType};
 use quorate_harness::prelude::*;
 use quorate_lab_core::shrink::{Request, find_in_order, reduce};
-use quorate_run::describe::{Template, template};
+use quorate_run::describe::{Template, template_from};
 use quorate_run::schedule::{ScheduleScope, write_out};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::{warnings, with_defaults};
@@ -122,7 +122,7 @@ fn schema_1_draws_only_the_additions_that_it_names() {
 fn shrinking_returns_to_the_defaults_of_the_schema() {
     for (schema, writes_choice) in [("schema = 1", false), ("schema = 2", true)] {
         let plan = parse(&format!("{BARE}resend = 'fixed'\ngroup-commit = 5"), &[schema]);
-        let text = reduce(&plan, 1, &Request::default(), &find_in_order).unwrap().scenario;
+        let text = reduce(&plan, 1, &Request::default(), &find_in_order, &|_| {}).unwrap().scenario;
         assert!(text.contains(schema) && !text.contains("group-commit") && text.contains("resend") == writes_choice, "{text}");
         assert_eq!(parse(&text, &[]).options.choice("resend"), "fixed");
     }
@@ -148,7 +148,7 @@ fn warnings_know_both_defaults() {
 #[test]
 fn a_new_scenario_lists_the_latest_defaults() {
     let registry = &Registry::new().and(&PROTOCOL);
-    let text = template(&Template { registry, name: "x", protocol: &PROTOCOL[0], schema: None }).unwrap();
+    let text = template_from(&Template { registry, name: "x", protocol: &PROTOCOL[0], schema: None }, &[]).unwrap();
     assert!(text.contains("\nschema = 2\n") && text.contains("\n# group-commit = 8\n"), "{text}");
 }
 

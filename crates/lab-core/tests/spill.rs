@@ -6,8 +6,8 @@ use quorate_effort::sample;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_run::measure::row::RunRow;
-use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
-use quorate_run::run::{SpillFile, run_seed_result, run_seed_row, summarise};
+use quorate_run::run::{PlanRuns, RunSummary};
+use quorate_run::run::{SpillFile, run_seed_row};
 use quorate_scenario::expect::{ExpectationVerdict, StoppingRule};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::Latencies;
@@ -154,13 +154,4 @@ fn a_failing_file_gives_an_error_instead_of_a_report() {
         let error = report(FailingFile::new(fails_from)).err().map(|error| error.to_string());
         assert_eq!(error.as_deref(), Some("the disk failed"), "access {fails_from} of {access_count}");
     }
-}
-
-#[test]
-fn summarise_names_the_failing_seed_if_seeds_are_left_out() {
-    let plan = parse_valid(SCENARIO);
-    let mut runs = [1, 5].map(|seed| run_seed_result(&plan, seed).unwrap());
-    let (_, messages) = runs[1].metrics.iter_mut().find(|(name, _)| *name == "messages.total").unwrap();
-    *messages = Some(1_000.0);
-    assert_eq!(summarise(&plan, &runs, StoppingRule::FixedSample).first_failed_seed, Some(5));
 }

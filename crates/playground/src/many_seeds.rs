@@ -4,11 +4,9 @@ use crate::histogram::histogram;
 use crate::one_seed::{figures, metric_summary, overview_json};
 use crate::scenario::{Problems, Scenario};
 use quorate_lab_core::figures::RunData;
-use quorate_lab_core::internal::row_of;
 use quorate_run::report::text::{KeyMetric, Style, format_value};
 use quorate_run::run::diagnosis::DiagnosisTally;
-use quorate_run::run::plan_runs::RunSummary;
-use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
+use quorate_run::run::{ReportDetail, RunSummary, Verify, run_seed_with_detail};
 use quorate_scenario::expect::{RunResults, StoppingRule};
 use serde_json::{Value, json};
 
@@ -24,7 +22,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
     for seed in first_seed..=last_seed {
         let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
-        let result = row_of(&report);
+        let result = report.row();
         emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
         results.push(result);
         diagnoses.add(DiagnosisTally::of(&report));
@@ -51,7 +49,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
         "overview": overview_json(&overview),
         "metrics": overview.metrics.iter().map(distribution).collect::<Vec<_>>(),
         "figures": figures(plan, figure_data, operation_count),
-        "report": summary.full_text(Style::Plain, &|seed| scenario.command("run", seed)),
+        "report": summary.to_text(Style::Plain, &|seed| scenario.command("run", seed)),
         "command": format!("{} --seeds {count}", scenario.command("run", first_seed)),
     }));
     Ok(())

@@ -11,6 +11,3 @@ pub mod schedule;
 pub mod describe;
 pub mod event_tables;
 pub mod report;
-
-// Layer: the boundary
-mod compat;

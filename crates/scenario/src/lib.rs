@@ -28,6 +28,3 @@ pub mod draw;
 pub mod resolved;
 pub mod scenario;
 pub mod text;
-
-// Layer: the boundary
-pub mod compat;

@@ -7,7 +7,7 @@ use crate::resources::executor::collect;
 use crate::running::verdicts::{CheckedFile, VerdictCounts, print};
 use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_run::run::run_seed_result;
+use quorate_run::run::run_seed_row;
 use quorate_scenario::expect::VerdictStatus;
 pub use quorate_test::ScenarioRun;
 use std::path::Path;
@@ -150,7 +150,7 @@ impl ScenarioTest {
         let run = |index: u64| -> Result<ScenarioRun, CliError> {
             let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
             let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
-            let result = run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
+            let result = run_seed_row(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
             Ok(ScenarioRun::from(result))
         };
         expect_success(collect(self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run))

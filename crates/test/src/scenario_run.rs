@@ -1,18 +1,18 @@
 //! The measurements of one run, for `cargo test` tests of a protocol.
 
-use quorate_run::run::SeedResult;
+use quorate_run::measure::RunRow;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::suggest::did_you_mean;
 
 /// One run of a scenario. Created by the methods `run` and `runs` of a test.
 #[derive(Clone, Debug)]
 pub struct ScenarioRun {
-    pub(crate) result: SeedResult,
+    pub(crate) result: RunRow,
 }
 
 #[doc(hidden)]
-impl From<SeedResult> for ScenarioRun {
-    fn from(result: SeedResult) -> ScenarioRun {
+impl From<RunRow> for ScenarioRun {
+    fn from(result: RunRow) -> ScenarioRun {
         ScenarioRun { result }
     }
 }

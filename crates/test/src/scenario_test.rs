@@ -3,12 +3,10 @@
 use crate::ScenarioRun;
 use crate::loading::load;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab_core::internal::add_to_stopping_test;
 use quorate_run::measure::row::RunRow;
 use quorate_run::report::cases::Case;
-use quorate_run::run::plan_runs::RunSummary;
 use quorate_run::run::reservations::reservations;
-use quorate_run::run::{RunFailure, StoppingTest, run_seed_result, run_seed_row, simulate};
+use quorate_run::run::{RunFailure, RunSummary, StoppingTest, run_seed_row, simulate};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;
@@ -108,7 +106,7 @@ impl ScenarioTest {
     #[must_use = "runs assert nothing by themselves"]
     pub fn runs(self) -> Vec<ScenarioRun> {
         let plan = self.plan();
-        self.seeds_of(&plan).map(|seed| ScenarioRun { result: self.expect_run(seed, run_seed_result(&plan, seed)) }).collect()
+        self.seeds_of(&plan).map(|seed| ScenarioRun { result: self.expect_run(seed, run_seed_row(&plan, seed)) }).collect()
     }
 
     #[track_caller]
@@ -145,7 +143,7 @@ impl ScenarioTest {
         let summary = loop {
             while let Some(seed) = (runs.is_empty() || !stopping.is_decided()).then(|| seeds.next()).flatten() {
                 let run = self.expect_run(seed, run_seed_row(&plan, seed));
-                add_to_stopping_test(&mut stopping, &plan, &run);
+                stopping.add_run(&run);
                 runs.push(run);
             }
             let summary = RunSummary::of(&plan, &runs, stopping.rule());

@@ -27,7 +27,7 @@ pub fn digests_of_all_scenarios_are_unchanged(suite: &Suite) {
         let plan = scenarios::load(suite.family, name, &[]);
         let report = run_seed(&plan, plan.seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{name}: {failure}"));
         // One run cannot decide a rate, so this is the verdict on everything else.
-        assert_eq!(report.brief().verdict, VerdictStatus::Held, "{name}: {:?}", report.failures());
+        assert_eq!(report.row().verdict, VerdictStatus::Held, "{name}: {:?}", report.failures());
         digests += &format!("{name} {}\n", report.outcome.digest);
     }
     assert_golden(&path, &digests);

@@ -1,7 +1,6 @@
 //! Loads the files in `scenarios/` with the protocols of one family.
 
 use quorate_harness::registry::{Family, Registry};
-use quorate_lab_core::internal::ignoring_changes;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::{Files, Override, Source, required_files};
@@ -26,5 +25,5 @@ pub(crate) fn try_load(family: &Family, name: &str, changes: &[String]) -> Resul
         files.add(file, included.display().to_string(), fs::read(&included).map_err(|error| error.to_string()));
     }
     let registry = Registry::new().and_family(family);
-    parse_with(&registry, &source, &overrides, &files).map(ignoring_changes).map_err(|errors| errors.plain(&source, &files))
+    parse_with(&registry, &source, &overrides, &files).map(Plan::ignoring_changes).map_err(|errors| errors.plain(&source, &files))
 }

@@ -48,7 +48,7 @@ fn measure_swarm(file: &'static str, seed_count: u64) -> Result<Swarm, String> {
             let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
             let run = run.map_err(|failure| format!("{file}, seed {seed}: {failure}"))?;
             events += run.outcome.events;
-            digest = (digest, run.brief().digest.0 as u64).wire_digest();
+            digest = (digest, run.row().digest.0 as u64).wire_digest();
             Ok::<(), String>(())
         })
     });

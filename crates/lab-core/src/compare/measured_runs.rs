@@ -4,7 +4,7 @@ use super::sides::Sides;
 use super::{Compared, ComparisonRules, MetricComparison};
 use crate::sweep::Evidence;
 use quorate_engine::time::seconds;
-use quorate_run::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
+use quorate_run::measure::{Measure, MissingRule, RunNotes, RunRow, StoredNames};
 use quorate_run::run::run_set::{NO_IO, RunSet};
 use quorate_scenario::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
 use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
@@ -93,11 +93,12 @@ impl MeasuredRuns {
 
     /// The statistic over the runs with these indices, and its interval.
     pub(super) fn estimate(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<(f64, Interval)> {
-        let statistics = self.set_of(indices, Some(Released::Omitted)).released(0, Rigour::decisive(level)).expect(NO_IO);
+        let statistics =
+            self.set_of(indices, Some(MissingRule::Omitted)).statistics_by_rule(0, Rigour::decisive(level)).expect(NO_IO);
         Some((statistics.value?, statistics.interval.unwrap_or(Interval::UNBOUNDED)))
     }
 
-    fn set_of(&self, indices: impl Iterator<Item = usize>, rule: Option<Released>) -> RunSet<'static> {
+    fn set_of(&self, indices: impl Iterator<Item = usize>, rule: Option<MissingRule>) -> RunSet<'static> {
         RunSet::in_memory(&[], Some((&self.measure, rule)), indices.map(|index| &self.runs[index]))
     }
 
@@ -112,7 +113,7 @@ impl MeasuredRuns {
     }
 
     pub(super) fn value(&self, index: usize) -> Option<f64> {
-        self.measure.released_in(&self.runs[index], Released::Omitted)
+        self.measure.value_by_rule(&self.runs[index], MissingRule::Omitted)
     }
 
     /// The reading of a plain metric. An earlier release did not store why a value is missing.

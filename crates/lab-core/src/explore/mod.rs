@@ -112,7 +112,6 @@ pub fn explore(plan: &Plan, request: &ExploreRequest, proceed: Proceed) -> Resul
 }
 
 /// A search that one thread runs, while another may stop waiting for it.
-#[doc(hidden)]
 pub struct Search {
     original: Plan,
     searched: Plan,
@@ -140,7 +139,11 @@ impl Search {
         Ok(Search { original: plan.clone(), searched, exploration, operations, judge, watcher: None })
     }
 
-    pub(crate) fn ask(&mut self, question: &OutcomeQuestion) -> Result<(), RunFailure> {
+    /// Makes the search collect the values of `question`.
+    ///
+    /// # Errors
+    /// Fails if the search would judge no final states.
+    pub fn collect_outcomes(&mut self, question: &OutcomeQuestion) -> Result<(), RunFailure> {
         if !self.exploration.judges_final_states {
             return Err(RunFailure::new(
                 "explore.final-states",
@@ -152,7 +155,8 @@ impl Search {
         Ok(())
     }
 
-    pub(crate) fn watch(&mut self, question: &MomentQuestion) {
+    /// Makes the search collect the values of `question` in all its states.
+    pub fn collect_moments(&mut self, question: &MomentQuestion) {
         let watcher = Arc::new(Watcher::new(self.searched.clone(), self.judge.continuation, question.clone()));
         // The runs that continue final states take most of a search's time, and lie beyond its bounds.
         self.exploration.judges_final_states = false;

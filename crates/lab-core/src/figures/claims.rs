@@ -1,7 +1,7 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
 use super::{Chart, labels, latency, legend_entry, scale_for};
-use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport};
+use crate::table::{Basis, Cell, CellVerdict, RowReport, TableReport};
 use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::format_count;
@@ -15,8 +15,7 @@ type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
 ///
 /// # Errors
 /// Fails if no row matches, or if more rows match than fit in one figure.
-#[doc(hidden)]
-pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> Result<Chart, String> {
+pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Chart, String> {
     let unit_of = |cells: &[Cell]| cells.iter().find(|cell| cell.measured.is_some()).and_then(|cell| cell.unit);
     let rows: Vec<_> = report.rows.iter().filter(|row| row.name.contains(name_filter) && unit_of(&row.cells).is_some()).collect();
     if rows.is_empty() {
@@ -71,8 +70,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
             x = x.including([0.0]);
         }
         // The legend can name only a basis that all rows share.
-        let names =
-            rows.iter().map(|row| if shared_basis.is_some() { row.name.clone() } else { report.row_title(row) }).collect();
+        let names = rows.iter().map(|row| if shared_basis.is_some() { row.name.clone() } else { row.title() }).collect();
         panels.push(Plot::new(x, Axis::new("", Unit::Count.into(), Scale::Names(names)), series));
     }
     let [agree, differ, undecided] =
@@ -87,7 +85,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
     let mut figure = Chart::new(labels::capitalise(report.summary.trim_end_matches('.')), note, panels);
     let omissions = rows.iter().flat_map(|row| {
         row.cells.iter().zip(&report.columns).filter_map(|(cell, column)| {
-            let percentage = cell.unanswered_percentage()?;
+            let percentage = cell.estimate.as_ref()?.coverage.unanswered?.percentage();
             Some(format!("{percentage} in {}, {column}", row.name))
         })
     });

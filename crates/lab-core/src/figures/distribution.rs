@@ -17,27 +17,17 @@ const STEPS_MAX: usize = 400;
 pub(super) const NO_STATISTIC: &str = "a distribution shows the value of each run; name one metric, without a statistic";
 
 /// The figure of one metric.
-#[doc(hidden)]
 pub struct DistributionFigure {
     pub(super) metric: &'static str,
     pub(super) unit: Unit,
 }
 
 impl DistributionFigure {
-    /// # Errors
-    /// Fails unless `name` is a metric that the runs of the plan measure.
-    pub fn new(plan: &Plan, name: &str) -> Result<DistributionFigure, String> {
-        let mut extended = plan.clone();
-        let figure = DistributionFigure::measuring(&mut extended, name)?;
-        if extended.slices == plan.slices {
-            Ok(figure)
-        } else {
-            Err(format!("the runs do not measure {name}; add it to [measures]"))
-        }
-    }
-
     /// Makes the runs of the plan measure a metric or an expression.
-    pub(crate) fn measuring(plan: &mut Plan, text: &str) -> Result<DistributionFigure, String> {
+    ///
+    /// # Errors
+    /// Fails unless each run has its own value of `text`.
+    pub fn new(plan: &mut Plan, text: &str) -> Result<DistributionFigure, String> {
         let scope = PlanScope::of(plan);
         let names = scope.names(Place::Result);
         let formula = names.parse(text).map_err(|error| error.describe(text))?;
@@ -62,11 +52,7 @@ impl DistributionFigure {
     ///
     /// # Errors
     /// Fails if no run has a value.
-    pub fn draw(&self, plan: &Plan, groups: &[(String, Vec<Option<f64>>)]) -> Result<Chart, String> {
-        self.draw_for(&plan.name, groups)
-    }
-
-    pub(super) fn draw_for(&self, scenario: &str, groups: &[(String, Vec<Option<f64>>)]) -> Result<Chart, String> {
+    pub fn draw(&self, scenario: &str, groups: &[(String, Vec<Option<f64>>)]) -> Result<Chart, String> {
         let line = |((name, values), style): (&(String, Vec<Option<f64>>), usize)| {
             let label = if name.is_empty() { "all runs" } else { name };
             Curve::new(label.to_string(), style, Mark::Steps, steps(values)).listed_if(!name.is_empty())

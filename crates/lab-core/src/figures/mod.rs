@@ -29,16 +29,14 @@ mod scaling_law;
 pub mod sweep;
 
 pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
-#[doc(hidden)]
-pub use claims::labelled_claims_figure;
+pub use claims::claims_figure;
 pub use comparison::comparison_figure;
 pub use cost::costs_figure;
-#[doc(hidden)]
 pub use distribution::DistributionFigure;
 pub use over_time::{MetricsFigure, MetricsRun};
 pub use quorate_figure::{Chart, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
-pub use sweep::{SweepChart, SweepFigureOptions, SweepMeasure, SweepTable, describe_point, expected_measure};
+pub use sweep::{SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable, describe_point, expected_measure};
 
 use quorate_engine::Time;
 use quorate_engine::outcome::Digest;

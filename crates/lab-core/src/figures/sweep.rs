@@ -21,6 +21,7 @@ pub use chart::SweepChart;
 pub use keys::describe_point;
 pub use measure::SweepMeasure;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
+pub use source::SweepSource;
 pub use table::SweepTable;
 
 const MEASURE_DEFAULT: &str = "mean(messages.total)";

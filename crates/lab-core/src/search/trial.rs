@@ -4,7 +4,7 @@ use super::SearchError;
 use super::runner::Runner;
 use quorate_run::measure::{Caveats, Estimate, Measure, RunRow};
 use quorate_run::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
-use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, StoppingRule, VerdictStatus};
+use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Latencies, LatencyScope};
 use quorate_scenario::text::Override;
@@ -60,11 +60,8 @@ impl Trial {
         let Ok(plan) = &self.plan else { return };
         let mut needed = self.measure.as_ref().map_or_else(Vec::new, Measure::metric_names);
         needed.extend([LatencyScope::Run, LatencyScope::Window].into_iter().flat_map(Unanswered::metrics_of));
-        for metric in plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs()) {
-            if let MetricSource::Metric(name) = metric.of {
-                needed.push(name);
-            }
-        }
+        let bounded = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+        needed.extend(bounded.filter_map(|metric| metric.source_name()));
         run.metrics.retain(|(name, _)| needed.contains(name));
         run.metrics.shrink_to_fit();
         let pools_latencies = plan.expectations.iter().any(|expectation| expectation.claim.pools_latencies());

@@ -7,7 +7,7 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError};
-use quorate_run::measure::{CaveatKind, Estimate, MARK, Measure, Released, RunRow};
+use quorate_run::measure::{CaveatKind, Estimate, MARK, Measure, MissingRule, RunRow};
 use quorate_run::run::{NO_IO, RunSet};
 use quorate_scenario::expect::{Rigour, VerdictStatus};
 use quorate_scenario::metrics::Unit;
@@ -69,15 +69,15 @@ impl TuningQuestion {
         Ok(trial)
     }
 
-    /// The value by which settings are ranked, the estimate, and the released interval. A run without a value counts as the worst case, as in expectations.
+    /// The value by which settings are ranked, the estimate, and the interval of that value. A run without a value counts as the worst case, as in expectations.
     pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate, Option<Interval>) {
         let worst = self.goal.cost_of(f64::INFINITY);
-        let set = RunSet::in_memory(&[], Some((measure, Some(Released::Worst(worst)))), runs);
-        let (estimate, released) = (set.estimate(0).expect(NO_IO), set.released(0, Rigour::REPORTED).expect(NO_IO));
+        let set = RunSet::in_memory(&[], Some((measure, Some(MissingRule::Worst(worst)))), runs);
+        let (estimate, ranked) = (set.estimate(0).expect(NO_IO), set.statistics_by_rule(0, Rigour::REPORTED).expect(NO_IO));
         // The worst case makes a standard deviation infinite, which must not win.
         let is_defined =
             |value: &f64| value.is_finite() || !value.is_nan() && estimate.coverage.never + estimate.coverage.undefined == 0;
-        (released.value.filter(is_defined).unwrap_or(worst), estimate, released.interval)
+        (ranked.value.filter(is_defined).unwrap_or(worst), estimate, ranked.interval)
     }
 }
 

@@ -178,37 +178,18 @@ pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
 /// # Errors
 /// Fails if the run cannot finish, or if the property holds in it.
 pub fn shrink(plan: &Plan, seed: u64, property: Option<&str>, runs_max: u64) -> Result<Shrunk, RunFailure> {
-    shrink_with(plan, seed, property, runs_max, &find_in_order)
-}
-
-/// Like [`shrink`], but evaluates candidates through `find_first`, which may run them in parallel. The result is the same.
-///
-/// # Errors
-/// Fails in the same cases as [`shrink`].
-pub fn shrink_with(
-    plan: &Plan,
-    seed: u64,
-    property: Option<&str>,
-    runs_max: u64,
-    find_first: &FindFirst<'_>,
-) -> Result<Shrunk, RunFailure> {
     let plan = &*plan.for_seed(seed);
     let request = &Request { property, runs_max, ..Request::default() };
-    let (cause, start) = Cause::find(plan, seed, request, find_first)?;
-    Ok(search(plan, &start, &cause, request, find_first, &|_| {}))
+    let (cause, start) = Cause::find(plan, seed, request, &find_in_order)?;
+    Ok(search(plan, &start, &cause, request, &find_in_order, &|_| {}))
 }
 
-/// Like [`shrink_with`], but can take the cause of the failure from the scenario's overrides, and reports what it found out.
+/// Shrinks a run, and reports what it found out. The cause of the failure may come from the scenario's overrides. `find_first` may
+/// run candidates in parallel, which does not change the result, and `on_progress` gets each smaller run.
 ///
 /// # Errors
 /// Fails in the same cases as [`shrink`], and if the property does not hold with [`Request::holds_with`].
-pub fn reduce(plan: &Plan, seed: u64, request: &Request<'_>, find_first: &FindFirst<'_>) -> Result<Reduction, RunFailure> {
-    reduce_with_progress(plan, seed, request, find_first, &|_| {})
-}
-
-/// Like [`reduce`], and calls `on_progress` with each smaller run.
-#[doc(hidden)]
-pub fn reduce_with_progress(
+pub fn reduce(
     plan: &Plan,
     seed: u64,
     request: &Request<'_>,

@@ -2,8 +2,8 @@
 
 use quorate_check::Verdict;
 use quorate_harness::compat::verdict_text::finding_behind;
+use quorate_harness::hosted::intern;
 use quorate_harness::judge::{Finding, Status, verdict_of};
-use quorate_scenario::expect::Intern;
 use serde_json::{Value, json};
 
 /// Both lists have one entry for each check.
@@ -57,7 +57,7 @@ impl Checks {
         self.verdicts.iter().zip(&self.findings).map(check_json).collect()
     }
 
-    pub(super) fn from_json(stored: &Value, intern: Intern) -> Option<Checks> {
+    pub(super) fn from_json(stored: &Value) -> Option<Checks> {
         let (mut verdicts, mut known) = (Vec::new(), Vec::new());
         for check in stored.as_array()? {
             let name = intern(check[0].as_str()?);
@@ -88,7 +88,6 @@ fn parse_verdict(check: &Value) -> Option<Verdict> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_harness::hosted::intern;
     use quorate_harness::judge::verdict::WORDING;
 
     #[test]
@@ -99,7 +98,7 @@ mod tests {
             let known = [finding];
             let mut stored = Checks::new(vec![("", verdict_of(&known[0]))], &known).to_json();
             stored[0][2] = "the words of another build".into();
-            assert_eq!(Checks::from_json(&stored, intern).unwrap().findings, known);
+            assert_eq!(Checks::from_json(&stored).unwrap().findings, known);
         }
     }
 }

@@ -6,7 +6,7 @@ use super::{Cell, Cells, Column, Dictionary};
 use quorate_engine::collections::ChunkMap;
 use quorate_scenario::metrics;
 use quorate_scenario::statistics::select::{RankSelection, from_sort_key, sort_key};
-use quorate_scenario::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
+use quorate_scenario::statistics::{Interval, MeanMethod, Moments, Quantile, Support, is_binary, quantile_ranks};
 use std::iter::repeat_n;
 
 /// The rank of a quantile and of the ends of its confidence interval. An end is `None` if it is unbounded.
@@ -237,10 +237,22 @@ impl ColumnTotals {
             values: self.count,
             mean: self.mean(),
             interval: moments.interval(self.support, LEVEL),
+            method: mean_method(moments, self.support),
             stddev: (has_several_values && variance.is_finite()).then(|| libm::sqrt(variance)),
             min: from_sort_key(self.min),
             max: from_sort_key(self.max),
             quantiles: [quantile(&ranks[0]), quantile(&ranks[1]), quantile(&ranks[2])],
         }
     }
+}
+
+/// In a sweep, the skew of the two extreme runs decides whether Student's t is marked as rough.
+fn mean_method(moments: Moments, support: Support) -> Option<MeanMethod> {
+    let cubes = [moments.min, moments.max].map(|end| end - moments.mean).map(|deviation| deviation * deviation * deviation);
+    let is_rough = Moments { sum_of_cubes: cubes.iter().sum(), ..moments }.rough_below().is_some();
+    moments.method(support).map(|method| match method {
+        MeanMethod::Student | MeanMethod::RoughStudent if is_rough => MeanMethod::RoughStudent,
+        MeanMethod::RoughStudent => MeanMethod::Student,
+        other => other,
+    })
 }

@@ -7,7 +7,7 @@ use super::stored_notes::StoredNotes;
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::options::OptionValue;
 use quorate_run::measure::{RunNotes, RunRow};
-use quorate_scenario::expect::{Expectation, Intern, NotApplied};
+use quorate_scenario::expect::{Expectation, NotApplied};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Latencies, LatencyScope, Unserved};
 use serde_json::{Value, json};
@@ -104,12 +104,12 @@ impl Evidence {
         evidence.outcomes.get(evidence.outcome_of(row)?)
     }
 
-    pub(crate) fn check_verdicts(&self, point: u64, row: u64) -> Option<&[(&'static str, quorate_check::Verdict)]> {
+    pub fn check_verdicts(&self, point: u64, row: u64) -> Option<&[(&'static str, quorate_check::Verdict)]> {
         Some(&self.checks(point, row)?.verdicts)
     }
 
     /// `None` if an earlier release stored the row.
-    pub(crate) fn notes(&self, point: u64, row: u64) -> Option<RunNotes> {
+    pub fn notes(&self, point: u64, row: u64) -> Option<RunNotes> {
         let evidence = self.of_point(point)?;
         evidence.notes.of_run(evidence.index_of(row)?)
     }
@@ -141,10 +141,10 @@ impl Evidence {
     }
 
     /// The inverse of [`Evidence::to_bytes`]. Returns `None` unless the bytes hold the evidence of exactly `row_count` rows.
-    pub fn from_bytes(bytes: &[u8], row_count: usize, intern: Intern) -> Option<Evidence> {
+    pub fn from_bytes(bytes: &[u8], row_count: usize) -> Option<Evidence> {
         let mut rows_left = row_count;
         let document: Value = serde_json::from_slice(bytes).ok()?;
-        let points = parse_list(&document, |point| PointEvidence::from_json(point, &mut rows_left, intern))?;
+        let points = parse_list(&document, |point| PointEvidence::from_json(point, &mut rows_left))?;
         (rows_left == 0).then_some(Evidence { points })
     }
 }
@@ -188,8 +188,8 @@ impl PointEvidence {
         stored
     }
 
-    fn from_json(stored: &Value, rows_left: &mut usize, intern: Intern) -> Option<PointEvidence> {
-        let outcomes = parse_list(&stored["outcomes"], |checks| Checks::from_json(checks, intern))?;
+    fn from_json(stored: &Value, rows_left: &mut usize) -> Option<PointEvidence> {
+        let outcomes = parse_list(&stored["outcomes"], |checks| Checks::from_json(checks))?;
         let runs = parse_repetitions(&stored["runs"], outcomes.len(), *rows_left)?;
         *rows_left -= runs.len();
         let notes =
@@ -197,7 +197,7 @@ impl PointEvidence {
         Some(PointEvidence {
             point: stored["point"].as_u64()?,
             first_row: stored["first_row"].as_u64()?,
-            expectations: parse_list(&stored["expectations"], |expectation| Expectation::from_stored(expectation, intern))?,
+            expectations: parse_list(&stored["expectations"], |expectation| Expectation::from_stored(expectation))?,
             not_applied: stored.get("not_applied").map_or(Some(Vec::new()), |list| parse_list(list, NotApplied::from_json))?,
             node_names: parse_list(&stored["node_names"], |name| name.as_str().map(str::to_string)),
             outcomes,

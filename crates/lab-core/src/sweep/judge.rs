@@ -1,7 +1,7 @@
 //! Judges a point of a sweep from its stored rows and evidence, as `quorate run --seeds` judges the same runs.
 
 use super::stored_rows::{RowCursor, StoredBlock};
-use super::{Evidence, Manifest, PointSummary, Rows};
+use super::{Manifest, PointSummary};
 use quorate_check::Verdict;
 use quorate_engine::collections::ChunkSet;
 use quorate_run::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
@@ -98,18 +98,14 @@ impl<'e> PointJudge<'e> {
         &self.cursor.columns
     }
 
-    /// Adds the next block of the point's rows. `rows.values[i]` holds the column with index `columns[i]`.
+    /// Adds the next block of the point's rows.
     ///
     /// # Errors
     /// If the file cannot be written.
     ///
     /// # Panics
-    /// If `columns` lacks one of [`PointJudge::columns`].
-    pub fn add_rows(&mut self, rows: &Rows, columns: &[usize], evidence: Option<&Evidence>) -> io::Result<()> {
-        self.add_block(StoredBlock { rows, columns, evidence, assumed_notes: &RunNotes::unknown() })
-    }
-
-    pub(crate) fn add_block(&mut self, block: StoredBlock<'_>) -> io::Result<()> {
+    /// If the block lacks one of [`PointJudge::columns`].
+    pub fn add_block(&mut self, block: StoredBlock<'_>) -> io::Result<()> {
         let evidence = block.evidence.and_then(|evidence| evidence.of_point(self.point));
         self.lacks_notes |= evidence.is_none_or(|evidence| evidence.notes.runs.is_empty());
         if let Some(evidence) = evidence {

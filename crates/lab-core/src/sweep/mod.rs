@@ -11,6 +11,7 @@ mod column_totals;
 pub mod columns;
 mod dictionary;
 mod evidence;
+mod failure_kind;
 mod failures;
 mod grid;
 mod judge;
@@ -31,14 +32,13 @@ pub use cells::{Cell, Cells};
 pub use columns::Column;
 pub use dictionary::Dictionary;
 pub use evidence::Evidence;
-#[doc(hidden)]
 pub use failures::{FailureGroup, FailureGroups};
 pub use grid::{Axis, grid, settings};
 pub(crate) use grid::{parse_number, value_indices};
 pub use judge::{Finding, PointJudge, PointVerdict, rows_agree};
 pub use manifest::{FORMAT, Manifest, ManifestError};
 pub use partitioning::{Partitioning, Shard, format_ranges};
-pub use print::{point_verdicts_html, to_csv, to_markdown, to_markdown_with_verdicts, verdicts_html};
+pub use print::{point_verdicts_html, to_markdown, verdicts_html};
 pub use quantities::QuantityColumn;
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};
@@ -48,7 +48,7 @@ pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdi
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
 use quorate_run::measure::{RunNotes, RunRow};
-use quorate_run::run::{RunFailure, SeedResult, run_seed_row, simulate};
+use quorate_run::run::{RunFailure, run_seed_row, simulate};
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::plan::Plan;
 use shared_runs::SharedRuns;
@@ -75,34 +75,11 @@ const NOT_STORED: usize = usize::MAX;
 
 impl Sweep {
     /// Combines the plans of all points. `plans` has one entry per point of the grid, in grid order. `file` (the scenario's
-    /// path) and `set` (the `--set` flags) are only for display.
+    /// path) and `set` (the `--set` flags) are only for display. A sweep that is to be kept needs [`Sweep::with_sized_parts`].
     ///
     /// # Errors
     /// Fails if the seed range overflows, there are too many rows, or a varied key has the name of another column.
     pub fn new(
-        file: &str,
-        set: &[String],
-        axes: Vec<Axis>,
-        plans: Vec<Plan>,
-        seeds: u64,
-        first_seed: u64,
-    ) -> Result<Sweep, String> {
-        Sweep::temporary(file, set, axes, plans, seeds, first_seed).map(Sweep::with_sized_parts)
-    }
-
-    /// Limits the work that an interruption loses, by simulating one seed of the first and the last point. Counting events rather
-    /// than time gives the same parts on every machine.
-    pub(crate) fn with_sized_parts(mut self) -> Sweep {
-        if !is_slow(&self.plans) {
-            let events_of = |plan: Option<&Plan>| Some(simulate(plan?, self.manifest.first_seed).ok()?.events);
-            let events_per_run = events_of(self.plans.first()).max(events_of(self.plans[1..].last()));
-            self.manifest.partitioning = Partitioning::new(self.manifest.rows(), events_per_run.unwrap_or(0));
-        }
-        self
-    }
-
-    /// Like [`Sweep::new`], but runs nothing. Its parts are not meant to be kept.
-    pub(crate) fn temporary(
         file: &str,
         set: &[String],
         axes: Vec<Axis>,
@@ -152,7 +129,21 @@ impl Sweep {
         Ok(Sweep { manifest, plans, column_indices, quantity_columns, has_caveats_column, shared_runs, earlier_runs: Vec::new() })
     }
 
-    pub(crate) fn with_earlier_runs(self, earlier_runs: Vec<Vec<RunRow>>) -> Sweep {
+    /// Limits the work that an interruption loses, by simulating one seed of the first and the last point. Counting events rather
+    /// than time gives the same parts on every machine.
+    #[must_use]
+    pub fn with_sized_parts(mut self) -> Sweep {
+        if !is_slow(&self.plans) {
+            let events_of = |plan: Option<&Plan>| Some(simulate(plan?, self.manifest.first_seed).ok()?.events);
+            let events_per_run = events_of(self.plans.first()).max(events_of(self.plans[1..].last()));
+            self.manifest.partitioning = Partitioning::new(self.manifest.rows(), events_per_run.unwrap_or(0));
+        }
+        self
+    }
+
+    /// The sweep takes these runs as they are, instead of simulating them. Each point has those of its first seeds.
+    #[must_use]
+    pub fn with_earlier_runs(self, earlier_runs: Vec<Vec<RunRow>>) -> Sweep {
         assert_eq!(earlier_runs.len(), self.plans.len(), "each point has a list of runs");
         Sweep { earlier_runs, ..self }
     }
@@ -207,11 +198,7 @@ impl Sweep {
     ///
     /// # Errors
     /// Fails in the same cases as [`quorate_run::run::run_seed`].
-    pub fn run(&self, row: u64) -> Result<SeedResult, RunFailure> {
-        self.run_row(row).map(RunRow::into_released)
-    }
-
-    fn run_row(&self, row: u64) -> Result<RunRow, RunFailure> {
+    pub fn run(&self, row: u64) -> Result<RunRow, RunFailure> {
         let (point, seed) = self.manifest.point_and_seed(row);
         let seed_index = seed - self.manifest.first_seed;
         if let Some(run) = self.earlier_runs.get(point as usize).and_then(|runs| runs.get(seed_index as usize)) {
@@ -220,9 +207,14 @@ impl Sweep {
         self.shared_runs.get_or_run(point, seed_index, || run_seed_row(&self.plans[point as usize], seed))
     }
 
+    /// The runs behind some rows, which have all columns. `None` if the evidence is not theirs.
+    pub fn stored_runs(&self, rows: &Rows, evidence: &Evidence) -> Option<Vec<RunRow>> {
+        (0..rows.len()).map(|index| self.stored_run(rows, index, evidence)).collect()
+    }
+
     /// The inverse of [`Sweep::run_rows_through`], for one of `rows`, which have all columns. A violation has the evidence of the
     /// first one of its kind.
-    pub(crate) fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
+    fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
         let row = rows.first + index as u64;
         let (point, seed) = self.manifest.point_and_seed(row);
         let (plan, checks) = (&self.plans[point as usize], evidence.checks(point, row)?);
@@ -243,11 +235,19 @@ impl Sweep {
         })
     }
 
-    /// Like [`Sweep::stored_run`], with all that storing the run again needs.
-    pub(crate) fn whole_stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
-        let row = rows.first + index as u64;
-        let latencies = evidence.latencies(self.manifest.point_and_seed(row).0, row).cloned().unwrap_or_default();
-        Some(RunRow { latencies, ..self.stored_run(rows, index, evidence)? })
+    /// Like [`Sweep::stored_runs`], with all that storing the runs again needs.
+    pub fn whole_stored_runs(&self, rows: &Rows, evidence: &Evidence) -> Option<Vec<RunRow>> {
+        let mut runs = self.stored_runs(rows, evidence)?;
+        for (run, row) in runs.iter_mut().zip(rows.first..) {
+            let (point, _) = self.manifest.point_and_seed(row);
+            run.latencies = evidence.latencies(point, row).cloned().unwrap_or_default();
+        }
+        Some(runs)
+    }
+
+    /// The cells of the column of caveats, unless the parts lack it: for each point, the distinct ones and the index of each run's.
+    pub fn caveat_cells<'e>(&self, evidence: &'e Evidence) -> Option<Vec<(Vec<String>, &'e [usize])>> {
+        self.has_caveats_column.then(|| evidence.caveat_names().collect())
     }
 
     /// Runs a block of rows in order.
@@ -275,7 +275,7 @@ impl Sweep {
         // Columns that a run's protocol does not have stay empty.
         let mut table = vec![Cell::MISSING; count * width];
         for (index, row) in range.enumerate() {
-            let result = inspect(row, self.run_row(row))?;
+            let result = inspect(row, self.run(row))?;
             let (point, _) = self.manifest.point_and_seed(row);
             let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
             result.values().zip(indices).for_each(|(value, index)| {
@@ -336,7 +336,7 @@ mod tests {
             parse_with(&quorate_protocols::registry::builtin(), &source, &overrides, &Files::default()).unwrap()
         };
         let plans = axes[0].values.iter().map(plan).collect();
-        Sweep::new("x.toml", &[], axes, plans, seeds, first).unwrap()
+        Sweep::new("x.toml", &[], axes, plans, seeds, first).unwrap().with_sized_parts()
     }
 
     const TEXT: &str = "schema = 1\nname = \"x\"\nseed = 4\nduration = \"1s\"\nnodes = 3\n[protocol.gossip]\nfanout = 1\n\
@@ -369,7 +369,7 @@ mod tests {
             let result = sweep.run(row).unwrap();
             assert_eq!((result.seed, result.digest, result.verdict), (10 + row % 5, rows.digests[index], rows.verdicts[index]));
             let values = rows.values.iter().map(|column| column.clone().into_iter().nth(index).unwrap());
-            assert!(values.eq(result.into_row().values()), "row {row}");
+            assert!(values.eq(result.values()), "row {row}");
         }
         let index = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
         let messages: Vec<f64> = rows.values[index].clone().into_iter().flatten().collect();
@@ -386,7 +386,7 @@ mod tests {
             let sets = settings(&axes, point).into_iter().map(|(key, value)| Override { key: key.into(), value: value.into() });
             parse_with(&quorate_protocols::registry::builtin(), &source, &Vec::from_iter(sets), &Files::default()).unwrap()
         };
-        let sweep = Sweep::temporary("x.toml", &[], axes.clone(), (0..4).map(plan).collect(), 1, 1).unwrap();
+        let sweep = Sweep::new("x.toml", &[], axes.clone(), (0..4).map(plan).collect(), 1, 1).unwrap();
         let runner_of =
             |point| sweep.shared_runs.get_or_run(point, 0, || Ok(RunRow { seed: point, ..RunRow::default() })).unwrap().seed;
         assert_eq!([0, 1, 2, 3].map(runner_of), [0, 1, 2, 1]);

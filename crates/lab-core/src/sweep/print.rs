@@ -15,19 +15,15 @@ use quorate_scenario::metrics::unit_name;
 use quorate_scenario::numbers::{format_count, format_value};
 use quorate_scenario::statistics::{Interval, LatencyScope, MeanMethod};
 
-/// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
-pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
-    to_csv_with_verdicts(manifest, points, &[])
-}
-
 /// The columns of `summary.csv` between the keys and `overloaded`.
 const CSV_FIELDS: &str = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
     stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
 /// The last columns, which need the notes of the runs.
 const NOTED_FIELDS: [&str; 3] = ["unfinished", "exceeds", "caveats"];
 
-/// Like [`to_csv`], with what the runs have noted, unless `verdicts` is empty.
-pub fn to_csv_with_verdicts(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> String {
+/// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells. What the runs have
+/// noted is missing if `verdicts` is empty.
+pub fn to_csv(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> String {
     let quantities = CsvQuantities::new(manifest);
     let has_overload = manifest.columns.iter().any(|column| column.name == Overloaded::METRIC);
     let headings = manifest
@@ -177,8 +173,8 @@ fn grid_of_metric(manifest: &Manifest, index: usize, points: &[PointSummary], ve
         row[0] = format_count(summary.map_or(0, |summary| summary.values));
         if let Some(summary) = summary {
             row[1] = format(summary.mean) + mark;
-            if summary.method() != Some(MeanMethod::EqualValues) {
-                row[1] += &(in_parentheses(summary.interval) + summary.method().map_or("", MeanMethod::mark));
+            if summary.method != Some(MeanMethod::EqualValues) {
+                row[1] += &(in_parentheses(summary.interval) + summary.method.map_or("", MeanMethod::mark));
             }
             row[2] = summary.stddev.map_or("-".to_string(), format);
             (row[3], row[7]) = (format(summary.min), format(summary.max));
@@ -213,18 +209,9 @@ fn format_end(end: f64, format_cell: impl Fn(f64) -> String) -> String {
 const INTERVALS_NOTE: &str = "Parentheses show 95 % confidence intervals (order statistics for quantiles; Student's t for means, unless \
     another method is named or all runs agree); `?` marks a rough interval, from too few runs, and `..` an unbounded end.";
 
-/// Formats a Markdown document with the failed runs of all points, followed by a table for each metric that has a nonzero value.
-pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -> String {
-    format_markdown(manifest, points, &[], digest, &section("Runs", &grid_of_runs(manifest, points)))
-}
-
-/// Like [`to_markdown`], but starts with the verdict on each point and expectation. `verdicts` is empty if they are unknown.
-pub fn to_markdown_with_verdicts(
-    manifest: &Manifest,
-    points: &[PointSummary],
-    verdicts: &[PointVerdict],
-    digest: &str,
-) -> String {
+/// Formats a Markdown document with the verdicts and the failed runs of all points, followed by a table for each metric that has a
+/// nonzero value. `verdicts` is empty if they are unknown.
+pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict], digest: &str) -> String {
     let mut text = missing_evidence_note(verdicts).map_or(String::new(), |note| format!("\n{note}\n"));
     if !verdicts.is_empty() {
         text +=

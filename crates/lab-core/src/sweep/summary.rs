@@ -6,7 +6,7 @@ use super::{Cells, Manifest, Rows};
 use quorate_engine::collections::ChunkMap;
 use quorate_run::run::{Overloaded, Unanswered};
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::statistics::{Interval, LatencyScope, Quantile};
+use quorate_scenario::statistics::{Interval, LatencyScope, MeanMethod, Quantile};
 
 const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
 pub(super) const LEVEL: f64 = 0.95;
@@ -32,12 +32,13 @@ pub struct MetricSummary {
     pub mean: f64,
     /// The confidence interval of the mean.
     pub interval: Interval,
+    /// The method of `interval`; `None` for a single value or an infinite mean.
+    pub method: Option<MeanMethod>,
     /// The sample standard deviation; `None` for a single value or if a value is infinite.
     pub stddev: Option<f64>,
     pub min: f64,
     pub max: f64,
     /// The median, the 90th and the 99th percentile by nearest rank, with their confidence intervals.
-    /// [`PointSummariser::with_quantile`] replaces the median.
     pub quantiles: [(f64, Interval); 3],
 }
 
@@ -49,7 +50,7 @@ pub struct PointSummariser {
     /// Whether the values of the point are kept in memory.
     should_buffer: bool,
     is_first_pass: bool,
-    quantiles: [Quantile; 3],
+
     /// Cache of the quantile ranks by sample size. Computing them is slow, and most points have the same sample size.
     ranks: ChunkMap<u64, [Ranks; 3]>,
 }
@@ -61,21 +62,15 @@ impl PointSummariser {
             columns: manifest.columns.iter().map(ColumnTotals::new).collect(),
             should_buffer: manifest.seeds <= BUFFERED_RUNS_MAX,
             is_first_pass: true,
-            quantiles: QUANTILES,
+
             ranks: ChunkMap::new(),
         }
-    }
-
-    /// Computes this quantile instead of the median.
-    pub fn with_quantile(mut self, quantile: Quantile) -> PointSummariser {
-        self.quantiles[0] = quantile;
-        self
     }
 
     /// Resets the summariser for another point.
     pub fn start_point(&mut self, manifest: &Manifest, point: u64) {
         let ranks = std::mem::take(&mut self.ranks);
-        *self = PointSummariser { quantiles: self.quantiles, ranks, ..PointSummariser::new(manifest, point) };
+        *self = PointSummariser { ranks, ..PointSummariser::new(manifest, point) };
     }
 
     /// Adds a block of the point's rows during the first pass. Blocks must be added in row order.
@@ -101,7 +96,7 @@ impl PointSummariser {
     pub fn end_pass(&mut self) -> Vec<usize> {
         for totals in self.columns.iter_mut().filter(|totals| !totals.is_empty()) {
             if self.is_first_pass {
-                let new_ranks = |count: &u64| self.quantiles.map(|quantile| Ranks::of(quantile, *count));
+                let new_ranks = |count: &u64| QUANTILES.map(|quantile| Ranks::of(quantile, *count));
                 totals.finish_first_pass(self.ranks.entry(totals.count).or_insert_with_key(new_ranks), self.should_buffer);
             } else {
                 totals.end_pass();

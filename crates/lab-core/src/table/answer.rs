@@ -6,12 +6,12 @@ use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_number, format_value};
 
 /// A parsed answer: literal text and references to cells.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Answer {
     pub(crate) parts: Vec<AnswerPart>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub(crate) enum AnswerPart {
     Text(String),
     Cell { row: String, column: String },
@@ -46,6 +46,11 @@ fn round_to_three_digits(value: f64) -> f64 {
 }
 
 impl TableReport {
+    /// The file's answer to the question, with the measured values. `None` if a cell is missing or has no value.
+    pub fn answer(&self) -> Option<String> {
+        self.answer_template.as_ref()?.fill(|row, column| self.cell(row, column).cloned())
+    }
+
     pub fn cell(&self, row: &str, column: &str) -> Option<&Cell> {
         let row = self.rows.iter().find(|candidate| candidate.name == row)?;
         self.named_cells(row).find(|(name, _)| *name == column).map(|(_, cell)| cell)

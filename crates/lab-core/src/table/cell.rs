@@ -10,7 +10,6 @@ use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::units::quoted;
 
 /// The runs of one cell.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct SelectedCell {
@@ -35,7 +34,6 @@ impl TablePlan {
     ///
     /// # Errors
     /// Returns a message if no single cell has this name, or if the cell has no runs.
-    #[doc(hidden)]
     pub fn select_cell(&self, text: &str) -> Result<SelectedCell, String> {
         let (rows, columns) = self.row_and_column_names();
         // A name may itself contain a bar.
@@ -105,7 +103,6 @@ impl TablePlan {
     ///
     /// # Errors
     /// Like [`TablePlan::run`].
-    #[doc(hidden)]
     pub fn seed_to_show(&self, cell: &SelectedCell) -> Result<u64, RunFailure> {
         let first_seed = self.scenarios[cell.scenario].plan.seed;
         let seeds = if cell.seeks_bug { cell.seeds } else { 0 };
@@ -117,7 +114,7 @@ impl TablePlan {
         Ok(first_seed)
     }
 
-    pub(crate) fn measured_part(&self, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
+    pub fn measured_part(&self, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
         let plan = &self.scenarios[cell.scenario].plan;
         if let Some(comparison) = &self.table.comparison {
             return comparison.measured_part(plan, Job { scenario: cell.scenario, seed }, cell.column);

@@ -34,7 +34,7 @@ impl CountedMessages {
             MetricSource::Messages(filter) => filter.clone(),
             MetricSource::Metric("messages.total" | "bytes.total") => all(false),
             MetricSource::Metric("messages.per_op" | "bytes.per_op") => all(true),
-            MetricSource::Metric(_) => return Ok(None),
+            _ => return Ok(None),
         };
         let outcome = simulate(plan, seed)?;
         let (mut kinds, by_number) = (Vec::new(), MessageFilter { bytes: false, ..filter });

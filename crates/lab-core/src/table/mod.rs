@@ -14,8 +14,8 @@ mod cell;
 mod closed_form;
 mod comparison;
 pub mod counted;
+mod estimates;
 mod growth;
-pub mod measured;
 mod museum;
 pub mod parse;
 mod plan;
@@ -27,9 +27,7 @@ mod searches;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
-#[doc(hidden)]
-pub use basis::{Basis, LabelledReport};
-#[doc(hidden)]
+pub use basis::Basis;
 pub use cell::SelectedCell;
 pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
 pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};

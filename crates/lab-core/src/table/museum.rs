@@ -4,7 +4,7 @@
 use super::plan::{Job, TablePlan};
 use super::report::{Cell, RowReport, TableReport, provenance_cell};
 use super::scenarios::{CellRuns, TableScenario};
-use super::{Bug, RunSettings, Table};
+use super::{Basis, Bug, RunSettings, Table};
 use crate::explore::{ExploreRequest, Explored, explore};
 use crate::shrink::shrink;
 use quorate_run::measure::RunRow;
@@ -85,7 +85,7 @@ impl TablePlan {
         result.latencies = Default::default();
     }
 
-    pub(crate) fn bugs_in(&self, results: &[RunRow]) -> Vec<BugFound> {
+    pub fn bugs_in(&self, results: &[RunRow]) -> Vec<BugFound> {
         let runs_by_scenario = self.runs_by_scenario(results);
         let first_found = |(row, runs): (usize, &BugRuns)| {
             let found = runs_by_scenario[runs.planted.scenario].iter().find(|run| has_failed(run))?;
@@ -138,7 +138,15 @@ impl TablePlan {
             Cell { claimed: minimum, unit: Some(Unit::Count), ..Cell::default() },
             cell(&runs.without_bug, |results| Some(results.iter().filter(|run| has_failed(run)).count())),
         ];
-        RowReport { name: bug.name.clone(), measure: String::new(), note: Some(bug.source.clone()), cells, growth: None }
+        RowReport {
+            name: bug.name.clone(),
+            measure: String::new(),
+            note: Some(bug.source.clone()),
+            cells,
+            growth: None,
+            // The only claimed value is the smallest number of faults that was measured.
+            claimed_basis: Basis::Measurement,
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_run::measure::{Measure, RunRow};
-use quorate_run::run::{Overloaded, RunFailure, SeedResult, run_seed_row};
+use quorate_run::run::{Overloaded, RunFailure, run_seed_row};
 use quorate_scenario::arithmetic::Quantity;
 use quorate_scenario::expect::Statistic;
 use quorate_scenario::expect::checks::SHARED;
@@ -201,7 +201,7 @@ impl TablePlan {
         self.scenarios.iter().map(|scenario| (&scenario.source, &scenario.plan))
     }
 
-    pub(crate) fn scenario_text(&self, index: usize, file: &Source<'_>) -> Result<String, Errors> {
+    pub fn scenario_text(&self, index: usize, file: &Source<'_>) -> Result<String, Errors> {
         let PlannedScenario { source, plan, .. } = &self.scenarios[index];
         let copy = if self.table.judges_expectations() { with_defaults } else { copy_for_cell };
         copy(plan, file, &source.overrides)
@@ -220,15 +220,7 @@ impl TablePlan {
     ///
     /// # Errors
     /// Like [`quorate_run::run::run_seed`].
-    pub fn run(&self, job: Job) -> Result<SeedResult, RunFailure> {
-        self.run_row(job).map(RunRow::into_released)
-    }
-
-    pub(crate) fn plans(&self) -> impl Iterator<Item = &Plan> {
-        self.scenarios.iter().map(|scenario| &scenario.plan)
-    }
-
-    pub(crate) fn run_row(&self, job: Job) -> Result<RunRow, RunFailure> {
+    pub fn run(&self, job: Job) -> Result<RunRow, RunFailure> {
         let scenario = &self.scenarios[job.scenario];
         if let Some(comparison) = &self.table.comparison {
             return comparison.run(&scenario.plan, job);
@@ -239,5 +231,9 @@ impl TablePlan {
         }
         result.metrics.retain(|(name, _)| scenario.metrics.contains(name));
         Ok(result)
+    }
+
+    pub fn plans(&self) -> impl Iterator<Item = &Plan> {
+        self.scenarios.iter().map(|scenario| &scenario.plan)
     }
 }

@@ -1,15 +1,15 @@
 //! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
 //! value with the claimed value, or with a *closed form* (a formula that predicts the value).
 
-use super::measured::CellEstimate;
-use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
+use super::print::CellText;
 use super::scenarios::SkipReason;
+use super::{Answer, Basis, museum};
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
 use quorate_engine::outcome::Digest;
-use quorate_run::measure::{Estimate, Released, RunRow, Statistics};
+use quorate_run::measure::{Estimate, MissingRule, RunRow, Statistics};
 use quorate_run::run::run_set::{NO_IO, RunSet};
-use quorate_run::run::{CheckSummary, Overloaded, SeedResult, digest_of_runs, summarise_checks};
+use quorate_run::run::{CheckSummary, Overloaded, digest_of_runs, summarise_checks};
 use quorate_scenario::expect::{Rigour, VerdictStatus, in_unit, unit_of};
 use quorate_scenario::metrics;
 use quorate_scenario::metrics::Unit;
@@ -26,8 +26,8 @@ pub struct TableReport {
     pub name: String,
     pub summary: String,
     pub question: Option<String>,
-    /// The file's answer to `question`, with measured values filled in. `None` if there is none, or if flags changed the runs.
-    pub answer: Option<String>,
+    /// The file's answer to `question`. `None` if there is none, or if flags changed the runs.
+    pub(super) answer_template: Option<Answer>,
     pub source: String,
     pub source_kind: SourceKind,
     pub note: Option<String>,
@@ -48,6 +48,8 @@ pub struct RowReport {
     pub note: Option<String>,
     pub cells: Vec<Cell>,
     pub growth: Option<GrowthFit>,
+    /// Where the claimed values of `cells` and `growth` come from.
+    pub(super) claimed_basis: Basis,
 }
 
 /// The results of a cell. Values are in `unit`.
@@ -60,7 +62,8 @@ pub struct Cell {
     pub closed_form: Option<f64>,
     /// The result of the runs; `None` if nothing ran or no run has a value.
     pub measured: Option<f64>,
-    /// A non-numeric result, such as `works` or `linearizable`. Only the cells of a comparison have one.
+    /// Replaces `measured` in print: a result of a comparison, such as `works`, a value with a mark, or one that falls on an
+    /// unfinished run.
     pub word: Option<String>,
     /// The 95 % confidence interval of `measured`. An end may be infinite.
     pub interval: Option<Interval>,
@@ -73,6 +76,10 @@ pub struct Cell {
     pub failed_checks: Vec<FailedCheck>,
     /// The runs that produced the measured value; `None` if nothing ran.
     pub provenance: Option<Provenance>,
+    /// What qualifies `measured`. The cells of museums, comparisons and searches have none.
+    pub estimate: Option<Estimate>,
+    /// Whether at least half of the cell's runs are overloaded.
+    pub is_overloaded: bool,
 }
 
 /// The comparison of a measured value with the claim, or with the closed form if there is no claim.
@@ -140,32 +147,10 @@ impl TableReport {
 
 impl TablePlan {
     /// Creates the report from the results of [`TablePlan::jobs`], in the same order.
-    pub fn report(&self, results: &[SeedResult]) -> TableReport {
-        self.report_with_estimates(&SeedResult::to_rows(results)).0
-    }
-
-    pub(crate) fn report_with_estimates(&self, results: &[RunRow]) -> (TableReport, Vec<CellEstimate>) {
-        let mut estimates = Vec::new();
+    pub fn report(&self, results: &[RunRow]) -> TableReport {
         let table = &self.table;
         let runs_by_scenario = self.runs_by_scenario(results);
-        let rows = table.rows.iter().zip(&self.cells).enumerate().map(|(row_index, (row, planned))| {
-            let cells = planned.iter().zip(&row.claimed).enumerate().map(|(column, (cell, claim))| match cell {
-                PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
-                PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
-                PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
-                PlannedCell::Measured(cell) => {
-                    let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
-                    let (cell, estimate, verdict) = measured_cell(self, cell, claim.as_ref(), runs);
-                    estimates.push(CellEstimate { row: row_index, column, estimate, verdict });
-                    cell
-                }
-            });
-            let cells: Vec<Cell> = cells.collect();
-            let measurement = |(column, cell): (usize, &Cell)| Some((f64::from(self.nodes(row_index, column)?), cell.measured?));
-            let growth = row.growth.map(|order| order.fit(&cells.iter().enumerate().filter_map(measurement).collect::<Vec<_>>()));
-            let (name, measure) = (row.name.clone(), row.describe_measures());
-            RowReport { name, measure, note: row.note.clone(), cells, growth }
-        });
+        let rows = (0..table.rows.len()).map(|row| self.row_report(row, &runs_by_scenario));
         let bugs = table.bugs.iter().zip(&self.bugs).map(|(bug, runs)| self.bug_row(bug, runs, &runs_by_scenario));
         let is_museum = !table.bugs.is_empty();
         let columns = match is_museum {
@@ -176,7 +161,7 @@ impl TablePlan {
             name: table.name.clone(),
             summary: table.summary.clone(),
             question: table.question.clone(),
-            answer: None,
+            answer_template: table.answer.clone(),
             source: table.source.clone(),
             source_kind: table.source_kind,
             note: table.note.clone(),
@@ -187,8 +172,34 @@ impl TablePlan {
             runs: results.len() as u64,
         };
         table.comparison.iter().for_each(|comparison| comparison.fill_report(self, &runs_by_scenario, &mut report));
-        report.answer = table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
-        (report, estimates)
+        report
+    }
+
+    fn row_report(&self, index: usize, runs_by_scenario: &[&[RunRow]]) -> RowReport {
+        let row = &self.table.rows[index];
+        let mut cells = Vec::new();
+        let mut measurements = Vec::new();
+        for (column, (cell, claim)) in self.cells[index].iter().zip(&row.claimed).enumerate() {
+            cells.push(match cell {
+                PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
+                PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
+                PlannedCell::Measured(cell) => {
+                    let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
+                    let (plain, estimate) = measured_cell(self, cell, claim.as_ref(), runs);
+                    measurements.extend(self.nodes(index, column).map(f64::from).zip(plain.measured));
+                    qualified_cell(cell, plain, estimate)
+                }
+            });
+        }
+        RowReport {
+            name: row.name.clone(),
+            measure: row.describe_measures(),
+            note: row.note.clone(),
+            cells,
+            growth: row.growth.map(|order| order.fit(&measurements)),
+            claimed_basis: row.claimed_basis,
+        }
     }
 
     /// Splits the results of [`TablePlan::jobs`] by scenario.
@@ -214,27 +225,23 @@ fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
 }
 
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
-fn measured_cell(
-    plan: &TablePlan,
-    cell: &MeasuredCell,
-    claim: Option<&ClaimedValue>,
-    runs: &[RunRow],
-) -> (Cell, Estimate, Option<CellVerdict>) {
+fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[RunRow]) -> (Cell, Estimate) {
     let scenario = &plan.scenarios[cell.runs.scenario];
-    let set = RunSet::in_memory(&[], Some((&cell.measure, Some(Released::Unmet))), runs);
+    let set = RunSet::in_memory(&[], Some((&cell.measure, Some(MissingRule::Unmet))), runs);
     let unified = set.estimate(0).expect(NO_IO);
-    let estimate = set.released(0, Rigour::REPORTED).expect(NO_IO);
+    let estimate = set.statistics_by_rule(0, Rigour::REPORTED).expect(NO_IO);
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(unified.notes());
     notes.extend(cell.measure.period().map(|period| format!("the values are per {period}")));
-    notes.extend(Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical()).map(|overloaded| overloaded.to_string()));
+    let overloaded = Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical());
+    notes.extend(overloaded.map(|overloaded| overloaded.to_string()));
     notes.extend(match estimate.method {
         Some(MeanMethod::RoughStudent) => Some("the interval is rough: too few runs for Student's t".to_string()),
         Some(MeanMethod::Hoeffding) => Some("the interval is Hoeffding's: a few runs lie far from the others".to_string()),
         _ => None,
     });
-    let verdict = compare(cell, &estimate, || set.released(0, Rigour::decisive(NOISE_LEVEL)).expect(NO_IO).interval);
+    let verdict = compare(cell, &estimate, || set.statistics_by_rule(0, Rigour::decisive(NOISE_LEVEL)).expect(NO_IO).interval);
     if verdict == Some(CellVerdict::Undecided) {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));
         notes.push(format!("too few seeds to decide: ran {ran} of the table's {wanted}"));
@@ -250,10 +257,21 @@ fn measured_cell(
         unit: Some(cell.measure.unit),
         tolerance: cell.claimed.or(cell.closed_form).map(|_| cell.tolerance.clone()),
         notes,
+        is_overloaded: overloaded.is_some(),
         ..base_cell
     };
-    let shown_verdict = compare_unified(cell, &unified, estimate.value).or(verdict);
-    (measured, unified, shown_verdict)
+    (measured, unified)
+}
+
+/// Corrects the value and the verdict of a cell by its estimate, which accounts for unfinished runs.
+fn qualified_cell(planned: &MeasuredCell, mut cell: Cell, estimate: Estimate) -> Cell {
+    cell.verdict = compare_unified(planned, &estimate, cell.measured).or(cell.verdict);
+    if estimate.differs_from(cell.measured) {
+        cell.measured = estimate.reading().number();
+        cell.interval = estimate.statistics.interval;
+    }
+    cell.word = (!estimate.suffix().is_empty()).then(|| CellText::of_estimate(&cell, &estimate));
+    Cell { estimate: Some(estimate), ..cell }
 }
 
 /// Returns a cell with only its provenance and failed checks filled in.
@@ -293,8 +311,8 @@ fn compare(cell: &MeasuredCell, estimate: &Statistics, wide_interval: impl Fn() 
     })
 }
 
-/// The verdict on the value that is shown, if some runs are unfinished or the released field has another value.
-fn compare_unified(cell: &MeasuredCell, estimate: &Estimate, released: Option<f64>) -> Option<CellVerdict> {
+/// The verdict on the value that is shown, if some runs are unfinished or the rule for missing values gives another value.
+fn compare_unified(cell: &MeasuredCell, estimate: &Estimate, by_rule: Option<f64>) -> Option<CellVerdict> {
     let expected = cell.claimed.or(cell.closed_form)?;
     let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.statistics.standard_error_under(expected));
     // Longer runs could only raise such a value.
@@ -303,7 +321,7 @@ fn compare_unified(cell: &MeasuredCell, estimate: &Estimate, released: Option<f6
     match estimate.reading() {
         Reading::Never(exceeded) => Some(exceeded.map_or(CellVerdict::Differs, of_lower_bound)),
         Reading::Number(_) if estimate.omits_unfinished() => Some(CellVerdict::Undecided),
-        Reading::Number(value) if estimate.differs_from(released) => {
+        Reading::Number(value) if estimate.differs_from(by_rule) => {
             Some(if is_accepted(value) { CellVerdict::Agrees } else { CellVerdict::Differs })
         }
         _ => None,

@@ -120,7 +120,6 @@ impl Table {
     }
 
     /// The scenario files that the table, its columns and its rows name.
-    #[doc(hidden)]
     pub fn scenario_paths(&self) -> impl Iterator<Item = &str> {
         let (columns, rows) = (self.columns.iter().map(|column| &column.settings), self.rows.iter().map(|row| &row.settings));
         columns.chain(rows).chain([&self.settings]).filter_map(|layer| Some(layer.scenario.as_ref()?.text().trim()))

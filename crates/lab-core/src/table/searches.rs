@@ -1,9 +1,9 @@
 //! Computes the cells of rows with `search`. Such a cell tunes its scenario once for each of its seeds, with the method of its
 //! column, and shows the mean of the confirmed results. A last row ranks the methods.
 
-use super::TableScenario;
 use super::plan::{PlannedCell, TablePlan};
 use super::report::{Cell, RowReport, TableReport};
+use super::{Basis, TableScenario};
 use crate::search::{Budget, Goal, Method, Tuning, TuningQuestion};
 use quorate_run::measure::Estimate;
 use quorate_scenario::expect::VerdictStatus;
@@ -100,9 +100,8 @@ impl TablePlan {
             note: None,
             cells: ranks.iter().map(|ranks| mean_cell(ranks, Unit::Count)).collect(),
             growth: None,
+            claimed_basis: Basis::Measurement,
         });
-        report.answer =
-            self.table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
     }
 }
 

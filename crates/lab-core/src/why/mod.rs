@@ -80,7 +80,7 @@ impl LeaveOneOut {
     }
 
     /// Tries fewer other seeds if runs are long. Without faults they have nothing to compare, and so get a small budget.
-    pub(crate) fn within_budget(self) -> LeaveOneOut {
+    pub fn within_budget(self) -> LeaveOneOut {
         let (events_max, seeds_min) = if self.reduced_plans.is_empty() { (50_000, 0) } else { (50_000_000, 2) };
         let events_per_seed = self.failure.event_count.max(1) * (self.reduced_plans.len() as u64 + 1);
         let affordable = (events_max / events_per_seed).max(seeds_min);

@@ -43,7 +43,7 @@ pub fn latency_example(registry: &Registry, key: &Key) -> Option<String> {
 
 /// Returns a `[network]` section that uses the topology `name`. Prefers the form with options and falls back to the bare name.
 pub fn topology_example(registry: &Registry, name: &str, key: Option<&Key>) -> Option<String> {
-    let options = key.filter(|key| key.takes.starts_with('{'));
+    let options = key.filter(|key| key.takes.text.starts_with('{'));
     options.and_then(|key| network_with_table(registry, "topology", key)).or_else(|| {
         let text = format!("[network]\ntopology = \"{name}\"\n");
         is_valid(registry, &text).then_some(text)
@@ -79,7 +79,7 @@ fn is_valid(registry: &Registry, text: &str) -> bool {
 
 /// Derives an example value from the key's type. Returns `None` if no value can be derived.
 fn example_value(key: &Key) -> Option<String> {
-    let first = key.value_type().alternatives()[0];
+    let first = key.takes.alternatives()[0];
     // The text of a table is an example if it sets a key, and otherwise a header or a name.
     if matches!(first.values, ValueType::Table) && first.text.contains('=') {
         return Some(fill_placeholders(first.text));

@@ -22,7 +22,6 @@ pub fn find(registry: &Registry, name: &str) -> Vec<Topic> {
 }
 
 /// All topics with their names, for a caller that looks up several.
-#[doc(hidden)]
 pub struct TopicIndex(Vec<(Topic, Vec<String>)>);
 
 impl TopicIndex {

@@ -130,7 +130,7 @@ fn key_tree_json(name: &str, key: &Key, ancestors: &mut Vec<Vec<&'static str>>) 
         child_keys(key).iter().map(|key| key_tree_json(key.name, key, ancestors)).collect()
     };
     ancestors.pop();
-    let mut entry = json!({ "name": name, "summary": meaning, "takes": key.takes, "required": key.required, "default": default, "keys": keys });
+    let mut entry = json!({ "name": name, "summary": meaning, "takes": key.takes.text, "required": key.required, "default": default, "keys": keys });
     if let Some(default) = improved_default(key, Schema::LATEST) {
         entry[IMPROVED_DEFAULT] = default.into();
     }

@@ -255,7 +255,7 @@ fn user_defined_keys_schema(key: &Key) -> Value {
 fn plain_value_schema(registry: &Registry, key: &Key) -> Option<Value> {
     let mut literals: Vec<Value> = Vec::new();
     let mut alternatives: Vec<Value> = Vec::new();
-    for alternative in key.value_type().alternatives() {
+    for alternative in key.takes.alternatives() {
         match alternative.values {
             ValueType::Word(word) => literals.push(word.into()),
             ValueType::Variant => literals.extend(variant_names(registry)),
@@ -394,7 +394,7 @@ mod tests {
         for topic in TopicKind::Key.topics(&registry) {
             let Topic::Key(entry) = topic else { continue };
             if matches!(entry.key.shape, ValueShape::Value | ValueShape::ValueOrTable(_)) {
-                let (path, takes) = (entry.path, entry.key.takes);
+                let (path, takes) = (entry.path, entry.key.takes.text);
                 assert!(
                     plain_value_schema(&registry, entry.key).is_some(),
                     "{path} takes plain values, but its type {takes:?} is a table"

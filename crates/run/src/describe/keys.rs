@@ -21,7 +21,7 @@ pub fn keys() -> Vec<KeyEntry> {
 
 /// Identifies a table of keys by its contents. Pointer comparison would not work, because a `const` has no unique address.
 pub(super) fn table_identity(keys: &'static [Key]) -> Vec<&'static str> {
-    keys.iter().flat_map(|key| [key.name, key.takes, key.doc]).collect()
+    keys.iter().flat_map(|key| [key.name, key.takes.text, key.doc]).collect()
 }
 
 /// Adds `keys` and their descendants to `entries`. `listed_tables` identifies the tables that are already expanded.

@@ -18,7 +18,6 @@ mod template;
 mod topic;
 
 pub use example::{fault_example, latency_example, nemesis_example, topology_example};
-#[doc(hidden)]
 pub use find::TopicIndex;
 pub use find::{find, nearest};
 pub use glossary::explain_types;
@@ -28,5 +27,5 @@ pub use kind::TopicKind;
 pub use option::{option_default, option_needs};
 pub use quorate_scenario::resolved::layout::{option_text, plan_to_toml};
 pub use quorate_scenario::text::schema::help::{child_keys, meaning_and_default, option_takes};
-pub use template::{Template, template, template_from};
+pub use template::{Template, template_from};
 pub use topic::{CheckMeaning, Topic};

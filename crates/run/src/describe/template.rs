@@ -34,14 +34,7 @@ pub(super) const SEEDS_TRIED: u64 = 20;
 pub(super) const EVENTS_MAX: u64 = 100_000;
 
 /// Generates the text of the scenario. Checks that hold in the trial runs become expectations; the others are commented out.
-///
-/// # Errors
-/// Fails if `template.name` is not a valid scenario name.
-pub fn template(template: &Template<'_>) -> Result<String, Errors> {
-    template_from(template, &[])
-}
-
-/// Like [`template`], based on the first of `examples` that is suitable. These are the protocol's scenarios, the simplest first.
+/// The base is the first of `examples` that is suitable. These are the protocol's scenarios, the simplest first.
 ///
 /// # Errors
 /// Fails if `template.name` is not a valid scenario name.

@@ -50,7 +50,7 @@ pub struct Coverage {
     /// In the order of [`SHARES`].
     shares: [PooledShare; SHARES.len()],
     /// Only for a latency: the operations of all runs that it omits, if they are many.
-    pub(crate) unanswered: Option<Unanswered>,
+    pub unanswered: Option<Unanswered>,
     /// Only for a latency: the percentage of refusals among the answers, if it is large.
     pub(crate) refused: Option<f64>,
 }

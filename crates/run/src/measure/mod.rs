@@ -5,8 +5,8 @@ pub mod caveats;
 pub mod columns;
 mod coverage;
 pub mod estimate;
+mod missing_values;
 pub mod notes;
-mod released;
 pub mod row;
 mod sample;
 pub mod stored;
@@ -17,9 +17,9 @@ pub(crate) use caveats::RunCaveat;
 pub use caveats::{CaveatKind, Caveats, Concern, MARK};
 pub use coverage::Coverage;
 pub use estimate::{Distribution, Estimate, Statistics};
+pub use missing_values::MissingRule;
+pub(crate) use missing_values::RuledValues;
 pub use notes::RunNotes;
-pub use released::Released;
-pub(crate) use released::ReleasedValues;
 pub use row::RunRow;
 pub use sample::Sample;
 pub(crate) use sample::Shared;
@@ -29,8 +29,8 @@ pub use unanswered::Unanswered;
 use quorate_harness::registry::Protocol;
 use quorate_scenario::arithmetic::{Dimension, ExpressionError, Node, Quantity};
 use quorate_scenario::expect::{
-    Aggregate, Claim, ClaimBuilder, Comparison, Expectation, Formula, MetricRef, MetricSource, NamedMeasure, Names, Place,
-    RunResults, SIMULATED_TIME, Statistic, Subject, Term, VerdictStatus, dimension_of, in_unit, mentions_duration, unit_of,
+    Aggregate, Claim, ClaimBuilder, Comparison, Expectation, Formula, MetricRef, NamedMeasure, Names, Place, RunResults,
+    SIMULATED_TIME, Statistic, Subject, Term, VerdictStatus, dimension_of, in_unit, mentions_duration, unit_of,
 };
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::monitoring::check_inputs;
@@ -247,7 +247,7 @@ impl Measure {
     /// The registered metrics that a run must keep for this measure.
     pub fn metric_names(&self) -> Vec<&'static str> {
         let metrics = self.sources.iter().filter(|metric| metric.check().is_none());
-        let names = metrics.filter_map(|metric| if let MetricSource::Metric(name) = metric.of { Some(name) } else { None });
+        let names = metrics.filter_map(MetricRef::source_name);
         names.chain(self.latency_scope.into_iter().flat_map(Unanswered::metrics_behind)).collect()
     }
 
@@ -337,7 +337,7 @@ mod tests {
     }
 
     fn evaluate(text: &str, runs: &[Run]) -> Result<(Statistics, Unit), String> {
-        set_of(text, runs).map(|(set, unit)| (set.released(0, Rigour::REPORTED).unwrap(), unit))
+        set_of(text, runs).map(|(set, unit)| (set.statistics_by_rule(0, Rigour::REPORTED).unwrap(), unit))
     }
 
     fn set_of(text: &str, runs: &[Run]) -> Result<(RunSet<'static>, Unit), String> {
@@ -345,7 +345,7 @@ mod tests {
             let measure = Measure::in_table(text, Names::new(Place::Table, Some(*scope), &[]))
                 .map_err(|error| format!("{:?}: {}", &text[error.span], error.message))?;
             let rows: Vec<RunRow> = runs.iter().map(row).collect();
-            Ok((RunSet::in_memory(&[], Some((&measure, Some(Released::Unmet))), &rows), measure.unit))
+            Ok((RunSet::in_memory(&[], Some((&measure, Some(MissingRule::Unmet))), &rows), measure.unit))
         })
     }
 

@@ -11,18 +11,23 @@ use quorate_scenario::statistics::Latencies;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The fields of a `SeedResult`, with the findings and the notes. A row may have only the metrics that its reader needs.
-#[derive(Clone, Default, Debug)]
+/// A row may have only the metrics that its reader needs.
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct RunRow {
     pub seed: u64,
     pub digest: Digest,
+    /// The verdict on the checks, and on those expectations that a single run can decide.
     pub verdict: VerdictStatus,
     pub checks: Vec<(&'static str, Verdict)>,
     /// May leave out the checks that held.
     pub findings: Vec<Finding>,
+    /// In the order of the protocol's metrics.
     pub metrics: Vec<(&'static str, Option<f64>)>,
+    /// In the order of the plan's slices. The metrics of the run's parts may follow.
     pub slices: Vec<(Arc<str>, Option<f64>)>,
+    /// The latencies of the answered operations.
     pub latencies: Latencies,
+    /// What the values of the run leave out, and what it has not tested.
     pub notes: RunNotes,
 }
 

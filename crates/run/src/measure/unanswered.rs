@@ -62,8 +62,6 @@ impl Unanswered {
         format!("{} %", format_number((u128::from(self.count) * 1_000 / u128::from(self.requested)) as f64 / 10.0))
     }
 
-    pub const PHRASE_END: &str = "), which got no answer";
-
     /// The metrics that count the operations of a scope: first the unanswered ones, then the answered ones.
     pub fn metrics_of(scope: LatencyScope) -> &'static [&'static str] {
         match scope {
@@ -95,6 +93,6 @@ impl fmt::Display for Unanswered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (count, requested) = (format_count(self.count), count_with_noun(self.requested, "operation"));
         let scope = if self.scope == LatencyScope::Window { " of the window" } else { "" };
-        write!(f, "excludes {count} of {requested}{scope} ({}{}", self.percentage(), Self::PHRASE_END)
+        write!(f, "excludes {count} of {requested}{scope} ({}), which got no answer", self.percentage())
     }
 }

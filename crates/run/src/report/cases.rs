@@ -1,7 +1,7 @@
 //! Converts the verdicts of many runs to test cases, one per expectation or check. `quorate check` writes the cases to the
 //! terminal, to JUnit files and to CI annotations.
 
-use crate::run::{CheckSummary, MultiRunReport, RunSummary};
+use crate::run::{CheckSummary, RunSummary};
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_scenario::numbers::{count_with_noun, format_number, format_value};
@@ -25,20 +25,13 @@ pub struct Case {
 /// Takes a check and the number of runs.
 type DescribeCheck = fn(&CheckSummary, u64) -> String;
 
-impl MultiRunReport<'_> {
-    /// Returns a case for each expectation, in file order, followed by the checks that no expectation refers to.
-    pub fn cases(&self) -> Vec<Case> {
-        RunSummary::without_notes(self.clone()).cases()
-    }
-}
-
 impl RunSummary<'_> {
-    /// Like [`MultiRunReport::cases`], with the marks of caveats.
+    /// Returns a case for each expectation, in file order, followed by the checks that no expectation refers to.
     pub fn cases(&self) -> Vec<Case> {
         self.cases_with(describe_check)
     }
 
-    /// Like [`MultiRunReport::cases`], but the checks of a single run do not count runs.
+    /// Like [`RunSummary::cases`], but the checks of a single run do not count runs.
     pub fn cases_for_page(&self) -> Vec<Case> {
         if self.seeds > 1 { self.cases() } else { self.cases_with(|check, _| check.evidence.clone()) }
     }

@@ -32,7 +32,7 @@ pub(super) fn account_json(outcome: &Outcome) -> Value {
     account
 }
 
-/// No traffic is set apart as `cut_off` any more, but the field is released.
+/// No traffic is set apart as `cut_off` any more, but scripts may read the field.
 fn purposes_json(traffic: &TrafficSplit) -> Value {
     let amount = |amount: Amount| json!({ "messages": amount.messages, "bytes": amount.bytes, "syncs": amount.syncs });
     json!({ "updates": amount(traffic.updates), "reads": amount(traffic.reads), "idle": amount(traffic.idle), "cut_off": amount(Amount::default()) })

@@ -5,7 +5,7 @@ use super::section::{Part, Section};
 use super::text::KeyMetric;
 use super::text::layout::{WIDTH, table};
 use crate::run::parts::{PROGRAM_TABLE, REGION_TABLE, find_part_metric, metric_and_part};
-use crate::run::{MultiRunReport, RunReport};
+use crate::run::{RunReport, RunSummary};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_harness::parts::PartTable;
 use quorate_harness::registry::MetricInfo;
@@ -55,7 +55,7 @@ impl RunReport<'_> {
     }
 }
 
-impl MultiRunReport<'_> {
+impl RunSummary<'_> {
     pub(crate) fn part_tables(&self) -> PartTables<'_> {
         let means = self.metrics.iter().filter_map(|(name, summary)| Some((*name, summary.as_ref()?.mean)));
         PartTables::new(self.plan, means.collect(), true)

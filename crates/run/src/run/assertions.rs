@@ -14,7 +14,8 @@ impl CheckSummary {
     pub(super) fn fail_if_unreached(&mut self, runs: u64, lack: &str) {
         if runs > 1 && self.not_judged == runs && is_assertion(self.name) {
             self.evidence = format!("in all {} runs, {lack}", format_count(runs));
-            (self.standing, self.not_judged) = (VerdictStatus::Failed, 0);
+            self.standing = VerdictStatus::Failed;
+            self.not_judged = 0;
         }
     }
 

@@ -27,6 +27,8 @@ pub struct CheckSummary {
     pub evidence: String,
     /// The 95 % upper confidence bound on the failure rate. `None` unless the check was evaluated and always held.
     pub failures_below: Option<f64>,
+    /// If the check counts as held, the finding that `evidence` quotes. Otherwise only its name is set.
+    pub(crate) unjudged: Finding,
 }
 
 impl CheckSummary {
@@ -41,12 +43,18 @@ impl CheckSummary {
             first_failed_seed: None,
             evidence: reason.to_string(),
             failures_below: None,
+            unjudged: Finding::default(),
         }
     }
 
     /// Counts the runs in which the check did not hold, and quotes the first.
     pub(crate) fn describe_with_example(&self, runs: u64) -> String {
         self.standing.with_example(if self.failed > 0 { self.failed } else { self.undecided }, runs, &self.evidence)
+    }
+
+    /// The first violation, if the check counts as held although a run violated it, because the protocol did not promise it there.
+    pub fn unpromised_violation(&self) -> Option<Finding> {
+        (self.unjudged.status == Status::Unpromised).then(|| self.unjudged.clone())
     }
 
     /// Qualifies a statement that the check never failed; empty if that needs no qualification.
@@ -155,9 +163,12 @@ impl CheckTally {
             (None, Some(first)) => (VerdictStatus::Undecided, Some(first)),
             (None, None) => (VerdictStatus::Held, not_judged.first.as_ref().filter(|_| judged_runs == 0 || self.is_unpromised())),
         };
+        let mut unjudged = if standing == VerdictStatus::Held { self.quoted.clone() } else { Finding::default() };
+        unjudged.check = name;
         CheckSummary {
             name,
             standing,
+            unjudged,
             failed: failed.count,
             undecided: undecided.count,
             not_judged: runs - judged_runs,

@@ -10,7 +10,7 @@ use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::intern;
 use quorate_scenario::events::{EventMeasure, EventStatistic, Missing};
-use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, MetricSource, Statistic, VerdictStatus};
+use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, Statistic, VerdictStatus};
 use quorate_scenario::omissions::Omission;
 use quorate_scenario::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
 use std::sync::Arc;
@@ -137,10 +137,7 @@ impl RunReport<'_> {
     /// The reason for each of the claim's measures of events that has no value.
     pub fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
         let measures = EventMeasures::of(self.plan);
-        let reasons = claim.inputs().into_iter().filter_map(|input| match input.of {
-            MetricSource::Metric(name) => measures.value(name, &self.outcome)?.err(),
-            MetricSource::Messages(_) => None,
-        });
+        let reasons = claim.inputs().into_iter().filter_map(|input| measures.value(input.source_name()?, &self.outcome)?.err());
         reasons.collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Says when a hang ends the job. Each run in which the user's code hangs takes its whole limit of real time.
 
-use super::MultiRunReport;
+use super::RunSummary;
 use super::multi_run::has_only_rate_expectations;
 use quorate_check::Verdict;
 use quorate_harness::registry::Report;
@@ -19,7 +19,7 @@ pub(super) fn has_report_hung(report: &Report) -> bool {
 }
 
 /// Whether [`has_hung`] is true of any of the runs.
-pub fn has_any_run_hung(report: &MultiRunReport<'_>) -> bool {
+pub fn has_any_run_hung(report: &RunSummary<'_>) -> bool {
     report.checks.iter().any(|check| HANG_CHECKS.contains(&check.name) && check.failed > 0)
 }
 

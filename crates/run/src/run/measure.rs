@@ -16,7 +16,7 @@ use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
-use quorate_scenario::expect::{MetricRef, MetricSource};
+use quorate_scenario::expect::{MessageFilter, MetricRef, MetricSource};
 use quorate_scenario::metrics;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Quantile, Summary, Support};
@@ -253,18 +253,16 @@ pub(super) fn slice(
     slice.derive(outcome.end().seconds(), || match slice.of {
         MetricSource::Metric(name) => match metrics.iter().find(|(metric, _)| *metric == name) {
             Some((_, value)) => *value,
-            None => match events.value(name, outcome) {
-                Some(value) => value.ok(),
-                None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
-            },
+            None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
         },
-        MetricSource::Messages(_) => message_count(outcome, slice),
+        MetricSource::Events(call) => events.value(call.text, outcome)?.ok(),
+        MetricSource::Messages(ref filter) => message_count(outcome, filter),
+        MetricSource::Check(_) | MetricSource::Derived(_) => None,
     })
 }
 
-/// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
-fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
-    let MetricSource::Messages(filter) = &metric.of else { return None };
+/// Computes a filtered message count, such as `messages(kind = append)`.
+fn message_count(outcome: &Outcome, filter: &MessageFilter) -> Option<f64> {
     let (kinds, retries) = (outcome.ledger.by_kind().enumerate(), &outcome.retries);
     let amount = kinds.map(|(index, (kind, all))| filter.amount(&kind, all.sent, all.bytes, retries.of_kind(index))).sum();
     if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }

@@ -1,4 +1,4 @@
-//! Runs a plan with one seed ([`run_seed`]) and combines the results of many seeds ([`summarise`]). This module is
+//! Runs a plan with one seed ([`run_seed`]) and combines the results of many seeds ([`RunSummary`]). This module is
 //! single-threaded. Parallel callers distribute the seeds themselves and pass the results in seed order, so reports do not depend
 //! on the number of threads. [`crate::report`] formats the results.
 //!
@@ -39,16 +39,17 @@ pub mod run_set;
 pub(crate) mod sequential;
 mod service;
 pub mod sides;
+pub mod states;
 mod vacuity;
 pub mod wanted;
 mod window;
 
+use crate::measure::RunRow;
 pub use crate::measure::columns::SpillFile;
 use crate::measure::row::{find_censoring, find_metric};
 pub use crate::measure::unanswered::Unanswered;
 pub use crate::measure::unanswered::refused_percent;
 use crate::measure::untested::UntestedTally;
-use crate::measure::{RunNotes, RunRow};
 pub(crate) use account::MessageAccount;
 pub use check_tally::CheckSummary;
 pub use check_tally::summarise_checks;
@@ -58,18 +59,18 @@ pub use marks::MarkTally;
 pub use measure::answered_operations;
 pub(crate) use measure::message_delays;
 pub(crate) use measure::{is_required, summarise_latencies};
-pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
-pub use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
+pub use multi_run::{OperationLatencies, RunSummary};
+pub use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
-pub use plan_runs::{PlanRuns, RunSummary};
+pub use plan_runs::PlanRuns;
 use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::Wire;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::meter::MeteredPeriod;
-use quorate_engine::outcome::{Digest, Outcome};
+use quorate_engine::outcome::Outcome;
 use quorate_engine::script::Record;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -131,28 +132,6 @@ pub struct RunReport<'p> {
     censored: Vec<(Arc<str>, Censoring)>,
 }
 
-/// The compact result of one run, which is all that multi-run reports need.
-#[derive(Clone, PartialEq, Debug)]
-pub struct SeedResult {
-    /// The seed of the run.
-    pub seed: u64,
-    /// A hash of everything that happened in the run.
-    pub digest: Digest,
-    /// The overall verdict on the checks and on those expectations that a single run can decide.
-    pub verdict: VerdictStatus,
-    /// The verdict of each check.
-    pub checks: Vec<(&'static str, Verdict)>,
-    /// The value of each metric, in the order of [`quorate_scenario::metrics::for_protocol`].
-    pub metrics: Vec<(&'static str, Option<f64>)>,
-    /// The value of each filtered message count, in the order of [`Plan::slices`]. After [`RunReport::brief`], the metrics of
-    /// the run's parts follow.
-    pub slices: Vec<(Arc<str>, Option<f64>)>,
-    /// The latencies of the answered operations.
-    pub latencies: Latencies,
-    /// What the values of the run leave out, and what it has not tested.
-    pub notes: RunNotes,
-}
-
 /// Runs one seed.
 ///
 /// # Errors
@@ -165,10 +144,6 @@ pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>,
 ///
 /// # Errors
 /// Like [`run_seed`].
-pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
-    run_seed_row(plan, seed).map(RunRow::into_released)
-}
-
 pub fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
     run_seed_row_with(plan, seed, &WantedMetrics::All)
 }
@@ -203,7 +178,7 @@ pub fn trace_adjusted_seed(
     plan: &Plan,
     seed: u64,
     selection: TraceSelection,
-    adjust: fn(&mut Settings),
+    adjust: impl Fn(&mut Settings),
 ) -> Result<(RunReport<'_>, Trace), RunFailure> {
     let (drawn, mut trace) = (plan.for_seed(seed), None);
     let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
@@ -462,11 +437,6 @@ impl RunReport<'_> {
         checks.chain(failed_expectations).collect()
     }
 
-    /// Reduces the report to the compact result needed for multi-run summaries.
-    pub fn brief(&self) -> SeedResult {
-        self.row().into_released()
-    }
-
     pub fn sampled(&self) -> SampledRun<'_> {
         SampledRun { plan: self.plan, outcome: &self.outcome, checks: &self.checks }
     }
@@ -506,24 +476,6 @@ impl RunResults for RunReport<'_> {
         let setup = plan.setup(self.seed);
         let window = WindowedRun::new(&plan, &setup, &self.outcome);
         Cow::Owned(all.with_window(self.operation_times(Some(&window), None).into_latencies()))
-    }
-}
-
-impl RunResults for SeedResult {
-    fn metric(&self, name: &str) -> Option<f64> {
-        find_metric(&self.metrics, &self.slices, name)
-    }
-
-    fn check(&self, name: &str) -> Option<&Verdict> {
-        self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
-    }
-
-    fn censoring(&self, metric: &str) -> Option<Censoring> {
-        find_censoring(&self.notes.censored, metric)
-    }
-
-    fn latencies(&self) -> Cow<'_, Latencies> {
-        Cow::Borrowed(&self.latencies)
     }
 }
 

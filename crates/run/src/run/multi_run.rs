@@ -1,11 +1,12 @@
 //! Combines the results of many seeds into one report.
 
-use super::{CheckSummary, Overloaded, RunSummary, SeedResult, Unanswered, combine_statuses};
-use crate::measure::RunRow;
+use super::{CheckSummary, DiagnosisTally, MarkTally, Overloaded, Unanswered, combine_statuses};
+use crate::measure::{Caveats, Distribution, Estimate, RunRow};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
+use quorate_scenario::draw::DrawnValue;
 use quorate_scenario::expect::checks::TESTED;
-use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_scenario::metrics::{self, Unit, is_censored};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
@@ -13,7 +14,7 @@ use std::borrow::Cow;
 
 /// The combined results of several runs of one plan.
 #[derive(Clone, Debug)]
-pub struct MultiRunReport<'p> {
+pub struct RunSummary<'p> {
     /// The plan that was run.
     pub plan: &'p Plan,
     /// Number of seeds, at least 1.
@@ -31,16 +32,50 @@ pub struct MultiRunReport<'p> {
     /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it. The
     /// metrics of the runs' parts follow, such as `service.wait(db)`.
     pub metrics: Vec<(&'static str, Option<Summary>)>,
-    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. If
-    /// the scenario has a `[window]`, further entries hold the data of [`MultiRunReport::window_latencies`].
+    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`].
     pub slices: Vec<Option<Summary>>,
     /// Latencies of the operations of all runs; `None` if none was answered.
     pub operations: Option<OperationLatencies>,
+    /// Those of `operations` that were requested in the measurement window.
+    pub window_latencies: Option<OperationLatencies>,
     /// The lowest seed whose run violates a check or an expectation that failed overall.
     pub first_failed_seed: Option<u64>,
+    /// The value that each expectation bounds; `None` for a check.
+    pub(crate) estimates: Vec<Option<Estimate>>,
+    /// The metrics that are unfinished or qualified in some run.
+    pub(crate) distributions: Vec<Distribution>,
+    /// See [`Judgement::untested`](super::Judgement::untested).
+    pub(crate) untested: Option<CheckSummary>,
+    pub caveats: Caveats,
+    pub marks: MarkTally,
+    pub diagnoses: DiagnosisTally,
+    /// What the first seeds have drawn, as far as that was kept. A report draws the others again.
+    pub drawn: Vec<Vec<DrawnValue>>,
 }
 
-impl MultiRunReport<'_> {
+impl<'p> RunSummary<'p> {
+    /// A report counts the draws of at most this many seeds.
+    pub const DRAWN_SEEDS_MAX: u64 = 400;
+
+    /// Takes the runs as a test, which is undecided if it has left a part of its scenario untested.
+    #[must_use]
+    pub fn into_test(mut self) -> RunSummary<'p> {
+        if let Some(check) = self.untested.take().filter(|_| self.verdict == VerdictStatus::Held) {
+            self.verdict = check.standing;
+            self.checks.push(check);
+        }
+        self
+    }
+
+    /// The value that the expectation of this name bounds.
+    pub fn estimate_of(&self, expectation: &str) -> Option<&Estimate> {
+        self.estimates.get(self.plan.expectations.iter().position(|known| known.name == expectation)?)?.as_ref()
+    }
+
+    pub(crate) fn distribution_of(&self, metric: &str) -> Option<&Distribution> {
+        self.distributions.iter().find(|distribution| distribution.name == metric)
+    }
+
     /// Looks up the statistics of a metric or of a filtered message count by name.
     pub(crate) fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
@@ -79,22 +114,10 @@ pub struct OperationLatencies {
     pub longest: f64,
 }
 
-/// Combines the results of consecutive seeds.
-///
-/// # Panics
-/// If there are no results.
-pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) -> MultiRunReport<'p> {
-    let report = RunSummary::of(plan, &SeedResult::to_rows(runs), rule).report;
-    // Unlike the accumulator, this function names the right seed even if the caller has left some out.
-    let (_, first_failed_seed) =
-        overall_verdict(&plan.expectations, |index| runs[index].seed, &report.expectations, &report.checks);
-    MultiRunReport { first_failed_seed, ..report }
-}
-
 /// Returns the overall verdict, and the lowest seed that contributes to a failure.
-pub fn overall_verdict(
+pub(super) fn overall_verdict(
     expected: &[Expectation],
-    seed_of_run: impl Fn(usize) -> u64,
+    first_seed: u64,
     expectations: &[ExpectationVerdict],
     checks: &[CheckSummary],
 ) -> (VerdictStatus, Option<u64>) {
@@ -104,7 +127,7 @@ pub fn overall_verdict(
     let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
     let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
     let failed = expectations.iter().filter(|verdict| verdict.standing == VerdictStatus::Failed);
-    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(seed_of_run);
+    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(|index| first_seed + index as u64);
     (verdict, check_failure_seeds.chain(expectation_failure_seeds).min())
 }
 

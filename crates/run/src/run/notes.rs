@@ -251,7 +251,7 @@ fn gaps_until(recovery: &str) -> &'static [&'static str] {
     }
 }
 
-/// The listed value of a derived metric follows the released rules for missing inputs. Notes its reading where that differs.
+/// The listed value of a derived metric follows the fixed rules for missing inputs. Notes its reading where that differs.
 fn qualify_derived_metrics(plan: &Plan, row: &mut RunRow) {
     for derived in &plan.derived_metrics {
         let reading = derived.formula.read(&|metric| row.reading(metric));

@@ -246,8 +246,6 @@ impl Overloaded {
         2 * self.count >= self.runs
     }
 
-    pub const PHRASE_START: &str = "overloaded in ";
-
     /// Takes the mean of [`Overloaded::METRIC`] over some runs.
     pub fn from_mean(mean: f64, runs: u64) -> Option<Overloaded> {
         Some(Overloaded { count: libm::round(mean * runs as f64) as u64, runs }).filter(|overloaded| overloaded.count > 0)
@@ -267,6 +265,6 @@ impl Overloaded {
 /// `overloaded in 7 of 10 runs`.
 impl fmt::Display for Overloaded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", Self::PHRASE_START, self.counts())
+        write!(f, "overloaded in {}", self.counts())
     }
 }

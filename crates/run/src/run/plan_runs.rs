@@ -5,20 +5,18 @@ use super::multi_run::{combined_digest_of, summarise_values};
 use super::parts::metric_and_part;
 use super::run_set::{NO_IO, RunSet};
 use super::wanted::WantedMetrics;
-use super::{CheckSummary, DiagnosisTally, MarkTally, MultiRunReport};
+use super::{DiagnosisTally, MarkTally, RunSummary};
 use crate::measure::columns::{Column, MetricColumn, SpillFile};
-use crate::measure::{Caveats, Coverage, Distribution, Estimate, Measure, RunRow};
+use crate::measure::{Coverage, Distribution, Measure, RunRow};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::outcome::Digest;
 use quorate_harness::hosted::intern;
-use quorate_scenario::draw::DrawnValue;
-use quorate_scenario::expect::{MetricRef, Statistic, StoppingRule, VerdictStatus};
+use quorate_scenario::expect::{MetricRef, Statistic, StoppingRule};
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::reading::Reading;
 use quorate_scenario::statistics::LatencyScope;
 use std::io;
-use std::ops::Deref;
 use std::sync::Arc;
 
 /// Collects the results of consecutive seeds of one plan.
@@ -34,23 +32,6 @@ pub struct PlanRuns<'p> {
     part_positions: ChunkMap<&'static str, usize>,
     /// Counts only the runs that have a note on the metric. The column has what the unfinished ones exceed.
     qualified: ChunkMap<Arc<str>, (Coverage, MetricColumn)>,
-}
-
-/// The report of many runs, with what its released type has no fields for.
-#[derive(Clone, Debug)]
-pub struct RunSummary<'p> {
-    pub(crate) report: MultiRunReport<'p>,
-    /// The value that each expectation bounds; `None` for a check. Empty if the runs are no longer at hand.
-    pub(crate) estimates: Vec<Option<Estimate>>,
-    /// The metrics that are unfinished or qualified in some run.
-    pub(crate) distributions: Vec<Distribution>,
-    /// See [`Judgement::untested`](super::Judgement::untested).
-    pub(crate) untested: Option<CheckSummary>,
-    pub caveats: Caveats,
-    pub marks: MarkTally,
-    pub diagnoses: DiagnosisTally,
-    /// What the first seeds have drawn, as far as that was kept. A report draws the others again.
-    pub drawn: Vec<Vec<DrawnValue>>,
 }
 
 impl<'p> PlanRuns<'p> {
@@ -134,7 +115,15 @@ impl<'p> PlanRuns<'p> {
         let names = self.metrics[..self.metrics.len() - plan.slices.len()].iter().map(|(name, ..)| intern(name));
         let mut metrics = Vec::from_iter(names.zip(&mut summaries));
         store.read(|| metrics.extend(self.parts.iter().map(|part| (part.0, summary_of(part)))))?;
-        let mut report = MultiRunReport {
+        let operations = self.runs.pooled_latencies(LatencyScope::Run)?;
+        let window_latencies = match plan.window_margins() {
+            Some(_) => self.runs.pooled_latencies(LatencyScope::Window)?,
+            None => operations.clone(),
+        };
+        let mut distributions = store.read(|| self.qualified_distributions())?;
+        distributions.extend(self.runs.distributions()?);
+        distributions.retain(|distribution| !distribution.remark().is_empty());
+        let summary = RunSummary {
             plan,
             seeds,
             first_seed: self.runs.first_seed,
@@ -144,23 +133,16 @@ impl<'p> PlanRuns<'p> {
             checks: judgement.checks,
             metrics,
             slices: summaries.collect(),
-            operations: self.runs.pooled_latencies(LatencyScope::Run)?,
+            operations,
+            window_latencies,
             first_failed_seed: judgement.first_failed_seed,
-        };
-        if plan.window_margins().is_some()
-            && let Some(window) = self.runs.pooled_latencies(LatencyScope::Window)?
-        {
-            report.add_window_latencies(&window);
-        }
-        let mut distributions = store.read(|| self.qualified_distributions())?;
-        distributions.extend(self.runs.distributions()?);
-        distributions.retain(|distribution| !distribution.remark().is_empty());
-        let summary = RunSummary {
             estimates: judgement.estimates,
             distributions,
             untested: judgement.untested,
             caveats: judgement.caveats,
-            ..RunSummary::without_notes(report)
+            marks: MarkTally::default(),
+            diagnoses: DiagnosisTally::default(),
+            drawn: Vec::new(),
         };
         // A scenario that expects nothing only measures.
         Ok(if plan.expectations.is_empty() { summary } else { summary.into_test() })
@@ -176,7 +158,7 @@ impl<'p> PlanRuns<'p> {
             let [numbers, bounds] = [column, bounds].map(|column| column.iter(&self.runs.store).flatten());
             coverage.runs = self.runs.count;
             coverage.undefined = coverage.runs - coverage.never - numbers.clone().count() as u64;
-            let measure = Measure::of_metric(Statistic::Mean, &MetricRef::metric(intern(name), *unit), None);
+            let measure = Measure::of_metric(Statistic::Mean, &MetricRef::stored(name, *unit), None);
             Some(measure.distribution(numbers, bounds, coverage, &self.runs.caveats))
         };
         self.metrics.iter().filter_map(distribution).collect()
@@ -184,44 +166,9 @@ impl<'p> PlanRuns<'p> {
 }
 
 impl<'p> RunSummary<'p> {
-    /// A report counts the draws of at most this many seeds.
-    pub const DRAWN_SEEDS_MAX: u64 = 400;
-
     /// Summarises runs that are in memory already, of which there must be at least one.
     pub fn of(plan: &'p Plan, runs: &[RunRow], rule: StoppingRule) -> RunSummary<'p> {
         let mut all = PlanRuns::new(plan, usize::MAX, io::empty());
         runs.iter().try_for_each(|run| all.add_run(run)).and_then(|()| all.summarise(rule)).expect(NO_IO)
-    }
-
-    pub(crate) fn without_notes(report: MultiRunReport<'p>) -> RunSummary<'p> {
-        let (estimates, distributions, caveats, marks, diagnoses) = Default::default();
-        RunSummary { report, estimates, distributions, untested: None, caveats, marks, diagnoses, drawn: Vec::new() }
-    }
-
-    /// Takes the runs as a test, which is undecided if it has left a part of its scenario untested.
-    #[must_use]
-    pub fn into_test(mut self) -> RunSummary<'p> {
-        if let Some(check) = self.untested.take().filter(|_| self.verdict == VerdictStatus::Held) {
-            self.report.verdict = check.standing;
-            self.report.checks.push(check);
-        }
-        self
-    }
-
-    /// The value that the expectation of this name bounds.
-    pub fn estimate_of(&self, expectation: &str) -> Option<&Estimate> {
-        self.estimates.get(self.plan.expectations.iter().position(|known| known.name == expectation)?)?.as_ref()
-    }
-
-    pub(crate) fn distribution_of(&self, metric: &str) -> Option<&Distribution> {
-        self.distributions.iter().find(|distribution| distribution.name == metric)
-    }
-}
-
-impl<'p> Deref for RunSummary<'p> {
-    type Target = MultiRunReport<'p>;
-
-    fn deref(&self) -> &MultiRunReport<'p> {
-        &self.report
     }
 }

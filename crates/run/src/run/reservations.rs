@@ -1,6 +1,6 @@
 //! Says where expectations that held show less than a reader would take them to.
 
-use super::MultiRunReport;
+use super::RunSummary;
 use super::check_tally::failure_rate_bound;
 use quorate_engine::events::Query;
 use quorate_engine::latency::{Distribution, RandomDuration};
@@ -17,7 +17,7 @@ const FEW_SEEDS_MAX: u64 = 20;
 pub const STARTS_AT_REPLICA: &str = "counts from when the first replica holds an update, which some protocols delay; spread(since = request) counts from the request";
 
 /// One clause for each reservation.
-pub fn reservations(report: &MultiRunReport<'_>) -> Vec<String> {
+pub fn reservations(report: &RunSummary<'_>) -> Vec<String> {
     let (mut notes, mut may_miss, mut has_constant_time) = (Vec::new(), false, false);
     let judged = report.plan.expectations.iter().zip(&report.expectations);
     for (expectation, _) in judged.filter(|(_, verdict)| verdict.standing == VerdictStatus::Held) {
@@ -59,7 +59,7 @@ pub fn reservations(report: &MultiRunReport<'_>) -> Vec<String> {
 }
 
 /// States the rule of an expected check that held beside an unpromised violation, because its name may suggest that it covers both.
-fn narrower_check(report: &MultiRunReport<'_>) -> Option<String> {
+fn narrower_check(report: &RunSummary<'_>) -> Option<String> {
     let mut unjudged = report.checks.iter().filter(|check| check.not_judged == report.seeds);
     let violated = unjudged.find(|check| check.unpromised_violation().is_some())?.name;
     let judged = report.plan.expectations.iter().zip(&report.expectations);

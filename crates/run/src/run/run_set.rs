@@ -7,7 +7,7 @@ use super::{CheckSummary, OperationLatencies};
 use crate::measure::columns::{Column, ColumnStore, MetricColumn, SpillFile};
 use crate::measure::untested::UntestedTally;
 use crate::measure::{
-    CaveatKind, Caveats, Concern, Distribution, Estimate, Measure, Released, ReleasedValues, RunRow, Sample, Shared, Statistics,
+    CaveatKind, Caveats, Concern, Distribution, Estimate, Measure, MissingRule, RuledValues, RunRow, Sample, Shared, Statistics,
 };
 use quorate_harness::registry::Protocol;
 use quorate_scenario::expect::checks::CUT_SHORT;
@@ -45,16 +45,16 @@ struct Judged<'e> {
 
 struct Tracked {
     sample: Sample,
-    released: Option<ReleasedValues>,
+    ruled: Option<RuledValues>,
 }
 
 impl Tracked {
-    fn new(measure: Measure, rule: Option<Released>) -> Tracked {
-        Tracked { released: rule.map(|rule| ReleasedValues::new(&measure, rule)), sample: Sample::new(measure) }
+    fn new(measure: Measure, rule: Option<MissingRule>) -> Tracked {
+        Tracked { ruled: rule.map(|rule| RuledValues::new(&measure, rule)), sample: Sample::new(measure) }
     }
 
-    fn released(&self) -> &ReleasedValues {
-        self.released.as_ref().expect("the measure was added with a rule")
+    fn ruled(&self) -> &RuledValues {
+        self.ruled.as_ref().expect("the measure was added with a rule")
     }
 }
 
@@ -107,7 +107,7 @@ impl<'e> RunSet<'e> {
     /// A set of runs that are in memory already. `measure` gets the index 0.
     pub fn in_memory<'r>(
         expectations: &'e [Expectation],
-        measure: Option<(&Measure, Option<Released>)>,
+        measure: Option<(&Measure, Option<MissingRule>)>,
         runs: impl IntoIterator<Item = &'r RunRow>,
     ) -> RunSet<'e> {
         let mut set = RunSet::new(expectations, None, usize::MAX, Box::new(io::empty()));
@@ -116,8 +116,8 @@ impl<'e> RunSet<'e> {
         set
     }
 
-    /// Measures are numbered from 0, in the order of these calls. Only one with a rule has a released value.
-    pub fn add_measure(&mut self, measure: Measure, rule: Option<Released>) {
+    /// Measures are numbered from 0, in the order of these calls. Only one with a rule has [`RunSet::statistics_by_rule`].
+    pub fn add_measure(&mut self, measure: Measure, rule: Option<MissingRule>) {
         assert!(self.count == 0, "a measure must see all runs, but {} have passed", self.count);
         if matches!(measure.aggregate, Aggregate::Pooled(..)) {
             self.pool_latencies();
@@ -157,9 +157,9 @@ impl<'e> RunSet<'e> {
                 column.push(Some(value), &mut self.store)?;
             }
         }
-        for Tracked { sample, released } in &mut self.samples {
+        for Tracked { sample, ruled } in &mut self.samples {
             sample.add_run(run, &mut self.store)?;
-            released.iter_mut().try_for_each(|released| released.add_run(&sample.measure, run, &mut self.store))?;
+            ruled.iter_mut().try_for_each(|ruled| ruled.add_run(&sample.measure, run, &mut self.store))?;
         }
         self.latencies.iter_mut().try_for_each(|column| column.push(run.latencies.clone(), &mut self.store))
     }
@@ -173,10 +173,10 @@ impl<'e> RunSet<'e> {
         self.store.read(|| self.samples[index].sample.estimate(self.shared()))
     }
 
-    /// The value of that measure in the released fields of CSV and JSON, and in the verdicts that rest on them.
-    pub fn released(&self, index: usize, rigour: Rigour) -> io::Result<Statistics> {
+    /// The value of that measure in the fields of CSV and JSON, and in the verdicts that rest on them.
+    pub fn statistics_by_rule(&self, index: usize, rigour: Rigour) -> io::Result<Statistics> {
         let tracked = &self.samples[index];
-        self.store.read(|| tracked.released().statistics(&tracked.sample, self.shared(), rigour))
+        self.store.read(|| tracked.ruled().statistics(&tracked.sample, self.shared(), rigour))
     }
 
     /// The usual statistics of each measure.
@@ -215,8 +215,7 @@ impl<'e> RunSet<'e> {
         let (expectations, estimates): (Vec<_>, _) =
             self.store.read(|| self.tallies.iter().zip(self.expectations).map(judge).unzip())?;
         let checks = if is_final { self.checks.final_summaries() } else { self.checks.summaries() };
-        let (verdict, first_failed_seed) =
-            overall_verdict(self.expectations, |index| self.first_seed + index as u64, &expectations, &checks);
+        let (verdict, first_failed_seed) = overall_verdict(self.expectations, self.first_seed, &expectations, &checks);
         let caveats = self.caveats.concerning(Concern::any(self.all_samples().any(|sample| sample.measure.uses_duration)));
         let untested = self.untested.reason_against_scenario().map(|reason| CheckSummary::untested(reason, self.count));
         Ok(Judgement { verdict, first_failed_seed, expectations, estimates, checks, untested, caveats })

@@ -1,9 +1,9 @@
 //! Sequential testing: collects runs in seed order until every expectation is decided or the budget is spent. The report covers
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
+use super::RunSummary;
 use super::hangs::is_fatal_hang;
 use super::multi_run::has_only_rate_expectations;
-use super::{MultiRunReport, SeedResult};
 use crate::measure::RunRow;
 use quorate_check::Verdict;
 use quorate_harness::hosted::PYTHON_CONDUCT;
@@ -57,7 +57,7 @@ impl<'p> StoppingTest<'p> {
 
     /// Doubles the budget if its runs have not failed, but a statistic is close to its bound. Returns whether it did. The caller must
     /// have left the number of seeds to the scenario.
-    pub fn extend_if_close(&mut self, report: &MultiRunReport<'_>) -> bool {
+    pub fn extend_if_close(&mut self, report: &RunSummary<'_>) -> bool {
         let plan = report.plan;
         let limit = (u64::from(plan.ci.seeds) * EXTENSION_FACTOR_MAX).min(DEFAULT_SEEDS_MAX.into());
         let may_extend = plan.has_default_seeds && self.runs == self.budget && self.budget < limit;
@@ -72,8 +72,17 @@ impl<'p> StoppingTest<'p> {
     }
 
     /// Adds the run of the next seed.
-    pub fn add_run(&mut self, run: &SeedResult) {
-        self.observe(run);
+    pub fn add_run(&mut self, run: &RunRow) {
+        self.tests.iter_mut().for_each(|test| test.add_run(run));
+        self.runs += 1;
+        self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
+        self.has_hung |= is_fatal_hang(self.plan, run);
+        if self.plan.points > 0 && !self.is_fixed_sample {
+            let is_violated =
+                |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
+            self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
+                || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
+        }
     }
 
     /// The rule by which the runs must be summarised. The whole budget is judged as a fixed sample, like `quorate run --seeds`.
@@ -86,24 +95,11 @@ impl<'p> StoppingTest<'p> {
         }
     }
 
-    /// Whether all runs of the budget fail the plan, whatever follows `last_run`, which this test has observed.
-    pub fn has_failed_for_good(&self, plan: &Plan, last_run: &RunRow) -> bool {
+    /// Whether all runs of the budget fail the plan, whatever follows `last_run`, which was added last.
+    pub fn has_failed_for_good(&self, last_run: &RunRow) -> bool {
         let is_fatal = |(check, verdict): &(&str, Verdict)| {
-            matches!(verdict, Verdict::Violation(_)) && !has_only_rate_expectations(&plan.expectations, check)
+            matches!(verdict, Verdict::Violation(_)) && !has_only_rate_expectations(&self.plan.expectations, check)
         };
         last_run.checks.iter().any(is_fatal) || self.tests.iter().any(SequentialTest::has_failed_for_good)
-    }
-
-    pub fn observe(&mut self, run: &impl RunResults) {
-        self.tests.iter_mut().for_each(|test| test.add_run(run));
-        self.runs += 1;
-        self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
-        self.has_hung |= is_fatal_hang(self.plan, run);
-        if self.plan.points > 0 && !self.is_fixed_sample {
-            let is_violated =
-                |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
-            self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
-                || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! Chooses the general metrics that a run computes. A verdict needs few of them.
 
-use quorate_scenario::expect::{MetricRef, MetricSource};
+use quorate_scenario::expect::MetricRef;
 use quorate_scenario::metrics;
 use quorate_scenario::plan::Plan;
 
@@ -37,11 +37,8 @@ impl WantedMetrics {
         let bounded = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
         let derived = plan.derived_metrics.iter().flat_map(|derived| derived.formula.inputs());
         let inputs = bounded.chain(derived).chain(plan.slices.iter().flat_map(MetricRef::inputs));
-        let name_of = |input: MetricRef| match input.of {
-            MetricSource::Metric(name) => Some(name),
-            MetricSource::Messages(_) => None,
-        };
-        let groups: Vec<&str> = inputs.filter_map(name_of).map(group_of).collect();
+
+        let groups: Vec<&str> = inputs.filter_map(|input| input.source_name()).map(group_of).collect();
         let is_own = |name: &str| plan.protocol.metrics.iter().any(|own| own.name == name);
         let is_wanted = |name: &str| BESIDE_VERDICTS.contains(&name) || groups.contains(&group_of(name)) || is_own(name);
         WantedMetrics::Some(metrics::for_protocol(plan.protocol.0).map(|metric| is_wanted(metric.name)).collect())

@@ -20,7 +20,6 @@ use crate::plan::{Draws, Memo, Plan};
 use crate::resolved::layout::format_inline;
 use crate::text::{Errors, Files, parse_value};
 use admission::Admission;
-#[doc(hidden)]
 pub use admission::broken_promises;
 pub use admission::kept_promises;
 use change::{Change, Edit, Selection, with_options};

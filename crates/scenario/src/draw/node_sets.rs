@@ -67,7 +67,7 @@ fn visit_sets(value: &mut Value, keys: &[Key], visit: &mut dyn FnMut(&mut Value)
     }
     for key in keys {
         let Some(child) = value.get_mut(key.name) else { continue };
-        if !child.is_object() && takes_sets(key.value_type().values) {
+        if !child.is_object() && takes_sets(key.takes.values) {
             visit_items(child, visit);
         } else if let ValueShape::Table(inner)
         | ValueShape::Tables(inner)

@@ -13,6 +13,7 @@ pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
 use quorate_engine::events::Query;
 use quorate_engine::id::NodeSet;
+use quorate_harness::hosted::intern;
 use quorate_harness::registry::Protocol;
 pub use state::StateReading;
 pub use value::Missing;
@@ -27,6 +28,26 @@ pub struct EventMeasure {
     pub statistic: EventStatistic,
     /// Replaces `statistic` in a measure of state.
     pub state: Option<StateReading>,
+}
+
+/// A measure of events before a plan has resolved its groups of nodes and its classes of links.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct EventCall {
+    /// The canonical spelling, without parameters.
+    pub text: &'static str,
+    /// Whether the query waits for events, which may not come before the run ends.
+    pub(crate) waits: bool,
+    pub(crate) counts_unfinished: bool,
+}
+
+impl EventMeasure {
+    pub(crate) fn call(&self) -> EventCall {
+        EventCall {
+            text: intern(&self.name),
+            waits: matches!(self.query, Query::First { .. } | Query::Spread { .. } | Query::CatchUp { .. }),
+            counts_unfinished: self.statistic == EventStatistic::Unfinished,
+        }
+    }
 }
 
 /// Combines the values of one run.

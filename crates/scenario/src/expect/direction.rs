@@ -1,24 +1,25 @@
 //! Which direction of a metric or a formula is better, and whether it waits for something.
 
-use super::{Formula, MetricRef, Term};
+use super::{Formula, MetricRef, MetricSource, Term};
 use crate::arithmetic::{Binary, Comparator, Node, Unary};
-use crate::metrics::{self, Direction};
+use crate::metrics::{self, Direction, Unit};
 
 impl MetricRef {
     /// Whether a run has no value if a wait outlasts it.
     pub fn is_wait(&self) -> bool {
-        match self.derivation() {
-            Some(derivation) => derivation.inputs.iter().any(MetricRef::is_wait),
-            None => metrics::is_censored(&self.name) || metrics::headlines::is_wait(&self.name) || self.is_wait_for_events(),
+        match &self.of {
+            MetricSource::Derived(derivation) => derivation.inputs.iter().any(MetricRef::is_wait),
+            MetricSource::Events(call) if call.waits && self.unit == Unit::Seconds => true,
+            _ => metrics::is_censored(&self.name) || metrics::headlines::is_wait(&self.name),
         }
     }
 
     pub fn direction(&self) -> Direction {
-        match self.derivation() {
-            Some(derivation) => derivation.direction,
-            None if self.check().is_some() => Direction::HigherIsBetter,
-            None if self.is_time_of_events() || self.counts_unfinished_waits() => Direction::LowerIsBetter,
-            None => metrics::direction(&self.name),
+        match &self.of {
+            MetricSource::Derived(derivation) => derivation.direction,
+            MetricSource::Check(_) => Direction::HigherIsBetter,
+            MetricSource::Events(call) if call.counts_unfinished || self.unit == Unit::Seconds => Direction::LowerIsBetter,
+            _ => metrics::direction(&self.name),
         }
     }
 }

@@ -23,6 +23,7 @@ impl MetricRef {
         let is_mean = match &self.of {
             MetricSource::Metric(name) => protocol.and_then(|protocol| nature_of(protocol, name)) == Some(Nature::Number),
             MetricSource::Messages(filter) => filter.per_op,
+            MetricSource::Check(_) | MetricSource::Events(_) | MetricSource::Derived(_) => false,
         };
         (self.unit == Unit::Count && !is_mean)
             .then(|| MetricRef { name: format!("{}{PER_HOUR}", self.name).into(), ..self.clone() })

@@ -29,7 +29,7 @@ pub enum Aggregate {
     Combined,
 }
 
-/// Which metrics without a value count as infinite in a comparison, in the released fields of CSV and JSON.
+/// Which metrics without a value count as infinite in a comparison, in the fields of CSV and JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Infinite {
     Nothing,
@@ -143,7 +143,7 @@ impl Formula {
         })
     }
 
-    /// The value in one run for the released fields, whose metrics `metric_of` looks up.
+    /// The value in one run for the fields of CSV and JSON, whose metrics `metric_of` looks up.
     pub fn value(&self, infinite: Infinite, metric_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
         let is_infinite = |metric: &MetricRef| match infinite {
             Infinite::Nothing => false,

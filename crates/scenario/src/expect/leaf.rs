@@ -70,7 +70,7 @@ pub(crate) fn parse_metric(
     let event_scope =
         EventScope { protocol: scope.protocol, constants: scope, nodes: scope.nodes, groups: None, link_classes: None };
     if let Some(measure) = events::parse_call(token, cursor, &event_scope) {
-        return measure.map(MetricRef::from);
+        return measure.map(|measure| MetricRef::of_events(measure.call(), measure.unit));
     }
     let to_metric_ref = |metric: &MetricInfo| MetricRef::metric(metric.name, Unit::of_metric(metric));
     if FILTERABLE.contains(&token.text) && cursor.take_if("(").is_some() {

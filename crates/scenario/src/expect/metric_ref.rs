@@ -1,10 +1,11 @@
-//! Defines how an expectation refers to a registered metric or to a filtered message count.
+//! Defines how an expectation refers to a value of a run.
 
+use super::Derivation;
+use crate::events::EventCall;
 use crate::metrics::Unit;
 use crate::reading::Reading;
 use quorate_engine::actor::{MessageKind, MessagePurpose};
 use quorate_engine::retries::{Retries, role_of};
-use quorate_harness::hosted::intern;
 use std::sync::Arc;
 
 /// A metric that an expectation or a table refers to.
@@ -23,6 +24,11 @@ pub enum MetricSource {
     Metric(&'static str),
     /// Counts the messages between replicas that match a filter.
     Messages(MessageFilter),
+    /// The verdict of this check: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
+    Check(&'static str),
+    Events(EventCall),
+    /// A formula over other metrics, which is among the plan's derived metrics.
+    Derived(Arc<Derivation>),
 }
 
 /// Selects messages between replicas.
@@ -63,6 +69,11 @@ impl MetricRef {
         matches!(self.of, MetricSource::Messages(_)) || self.name.ends_with(')')
     }
 
+    /// Whether this measures only a period of the run.
+    pub(crate) fn has_period(&self) -> bool {
+        self.name.contains("during = ")
+    }
+
     /// Creates a reference to a filtered message count. Unfiltered counts are registered metrics; use [`MetricRef::metric`] for
     /// them.
     pub fn messages(filter: MessageFilter) -> MetricRef {
@@ -79,20 +90,41 @@ impl MetricRef {
         if self.unit == Unit::Seconds && !self.is_derived() { Reading::NoTime } else { Reading::Undefined }
     }
 
-    /// The verdict of a check as a number: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
     pub fn of_check(name: &'static str) -> MetricRef {
-        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Metric(name) }
+        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Check(name) }
     }
 
-    /// A column of a stored result.
-    pub fn stored(name: &str, unit: Unit) -> MetricRef {
-        let check = name.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|_| unit == Unit::Ratio);
-        check.map_or_else(|| MetricRef::metric(intern(name), unit), |check| MetricRef::of_check(intern(check)))
+    pub(crate) fn of_events(call: EventCall, unit: Unit) -> MetricRef {
+        MetricRef { name: call.text.into(), unit, of: MetricSource::Events(call) }
+    }
+
+    pub(crate) fn derived(name: &str, unit: Unit, derivation: Derivation) -> MetricRef {
+        MetricRef { name: name.into(), unit, of: MetricSource::Derived(Arc::new(derivation)) }
     }
 
     /// The inverse of [`MetricRef::of_check`].
     pub fn check(&self) -> Option<&'static str> {
-        let MetricSource::Metric(name) = self.of else { return None };
-        (self.name.strip_prefix("rate(")?.strip_suffix(')')? == name).then_some(name)
+        if let MetricSource::Check(name) = self.of { Some(name) } else { None }
+    }
+
+    pub fn derivation(&self) -> Option<&Derivation> {
+        if let MetricSource::Derived(derivation) = &self.of { Some(derivation) } else { None }
+    }
+
+    pub fn is_derived(&self) -> bool {
+        self.derivation().is_some()
+    }
+
+    pub(crate) fn event_call(&self) -> Option<EventCall> {
+        if let MetricSource::Events(call) = self.of { Some(call) } else { None }
+    }
+
+    /// The name under which a run has the source of this value. A rate of events has that of its count.
+    pub fn source_name(&self) -> Option<&'static str> {
+        match self.of {
+            MetricSource::Metric(name) | MetricSource::Check(name) => Some(name),
+            MetricSource::Events(call) => Some(call.text),
+            MetricSource::Messages(_) | MetricSource::Derived(_) => None,
+        }
     }
 }

@@ -1,11 +1,10 @@
 //! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
 
 use super::{Claim, Comparator, Comparison, Derivation, Expectation, MetricRef, Statistic, Subject};
-use crate::metrics::{Direction, parse_unit, unit_name};
+use crate::events::{EventCall, FUNCTIONS};
+use crate::metrics::{Direction, Unit, parse_unit, unit_name};
+use quorate_harness::hosted::intern;
 use serde_json::{Value, json};
-
-/// Gives the stored name of a check or metric the lifetime of a registered name.
-pub type Intern = fn(&str) -> &'static str;
 
 impl Expectation {
     pub fn to_stored(&self) -> Value {
@@ -14,10 +13,28 @@ impl Expectation {
 
     /// The inverse of [`Expectation::to_stored`], except that a filtered message count becomes a metric of the same name: the
     /// result can judge stored values, but cannot measure a run.
-    pub fn from_stored(stored: &Value, intern: Intern) -> Option<Expectation> {
+    pub fn from_stored(stored: &Value) -> Option<Expectation> {
         let text = |key: &str| stored[key].as_str().map(str::to_string);
-        Some(Expectation { name: text("name")?, text: text("text")?, claim: load_claim(&stored["claim"], intern)? })
+        Some(Expectation { name: text("name")?, text: text("text")?, claim: load_claim(&stored["claim"])? })
     }
+}
+
+impl MetricRef {
+    /// A column of a stored result, which has only its name and its unit.
+    pub fn stored(name: &str, unit: Unit) -> MetricRef {
+        let check = name.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|_| unit == Unit::Ratio);
+        check.map_or_else(|| load_metric(name, unit), |check| MetricRef::of_check(intern(check)))
+    }
+}
+
+/// Recognises a measure of events by its name.
+fn load_metric(name: &str, unit: Unit) -> MetricRef {
+    let text = intern(name);
+    let Some((function, _)) = name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function)) else {
+        return MetricRef::metric(text, unit);
+    };
+    let waits = matches!(function, "first" | "spread" | "catch_up");
+    MetricRef::of_events(EventCall { text, waits, counts_unfinished: name.contains("statistic = unfinished") }, unit)
 }
 
 /// Stores numbers as their bits, because a bound that changed in its last digit could change a verdict.
@@ -43,22 +60,22 @@ fn store_claim(claim: &Claim) -> Value {
     stored
 }
 
-fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
+fn load_claim(stored: &Value) -> Option<Claim> {
     if let Some(check) = stored.as_str() {
         return Some(Claim::Check(intern(check)));
     }
     let metric = |name: &str| {
         let unit = parse_unit(stored["unit"].as_str()?)?;
         Some(match stored.get("derivation") {
-            Some(_) => MetricRef::derived(name, unit, load_derivation(stored, intern)?),
-            None => MetricRef::metric(intern(name), unit),
+            Some(_) => MetricRef::derived(name, unit, load_derivation(stored)?),
+            None => load_metric(name, unit),
         })
     };
     let subject = match (stored["metric"].as_str(), stored["statistic"].as_str().map(Statistic::from_name)) {
         (Some(name), None) => Subject::EachRun(metric(name)?),
         (Some(name), Some(statistic)) => Subject::Statistic(statistic?, metric(name)?),
         (None, Some(Some(Statistic::Quantile(quantile)))) => Subject::Operations(quantile),
-        (None, _) => Subject::Rate(Box::new(load_claim(stored.get("rate")?, intern)?)),
+        (None, _) => Subject::Rate(Box::new(load_claim(stored.get("rate")?)?)),
     };
     Some(Claim::Compare(Comparison {
         subject,
@@ -82,12 +99,12 @@ fn store_derivation(derivation: &Derivation, stored: &mut Value) {
 }
 
 /// The inputs of the result can look up values, but cannot measure a run.
-fn load_derivation(stored: &Value, intern: Intern) -> Option<Derivation> {
+fn load_derivation(stored: &Value) -> Option<Derivation> {
     let ([is_condition, is_per_second, is_signed], inputs): StoredDerivation =
         serde_json::from_str(stored["derivation"].as_str()?).ok()?;
     let inputs = inputs.iter().map(|(name, unit, check)| match check {
         Some(check) => Some(MetricRef::of_check(intern(check))),
-        None => Some(MetricRef::metric(intern(name), parse_unit(unit)?)),
+        None => Some(load_metric(name, parse_unit(unit)?)),
     });
     let direction = DIRECTIONS.iter().find(|(_, name)| stored["better"] == *name).map_or(Direction::Neutral, |(known, _)| *known);
     let uses_duration = stored["uses_duration"] == true;

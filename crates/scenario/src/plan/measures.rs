@@ -43,9 +43,13 @@ impl Plan {
     /// Whether the metric comes from the samples of a monitored run.
     pub fn is_sampled(&self, metric: &MetricRef) -> bool {
         let is_source = |name| metric.of == MetricSource::Metric(name);
-        SAMPLED.iter().any(|(name, _)| is_source(*name))
-            && metric.check().is_none()
-            && !self.protocol.metrics.iter().any(|own| is_source(own.name))
+        SAMPLED.iter().any(|(name, _)| is_source(*name)) && !self.protocol.metrics.iter().any(|own| is_source(own.name))
+    }
+
+    /// Whether the runs compute the metric of this name from a formula, or from events.
+    pub fn defines_metric(&self, name: &str) -> bool {
+        self.derived_metrics.iter().any(|derived| *derived.metric.name == *name)
+            || self.slices.iter().any(|slice| *slice.name == *name && self.event_measure(slice).is_some())
     }
 
     pub fn add_derived_metric(&mut self, derived: DerivedMetric) {

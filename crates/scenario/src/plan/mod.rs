@@ -8,6 +8,7 @@ mod data_files;
 mod draws;
 pub(crate) mod editing_session;
 mod engine_network;
+mod event_measures;
 mod fault_times;
 pub mod faults;
 pub(crate) mod fresh_keys;
@@ -245,7 +246,6 @@ impl Plan {
     }
 
     /// For a protocol in Python, words that change with its code. A real program has no such mark.
-    #[doc(hidden)]
     pub fn checksum_of_class(&self) -> Option<&'static str> {
         let protocol = self.protocol.0;
         (protocol.has_outside_code && !protocol.starts_programs).then_some(self.protocol.source)

@@ -49,6 +49,17 @@ impl Plan {
         self.set_aside.iter().map(|entry| entry.listed.clone()).collect()
     }
 
+    /// Those of [`Plan::not_applied`] that a search applies nevertheless.
+    pub fn applied_by_search(&self) -> Vec<NotApplied> {
+        self.set_aside.iter().filter(|entry| entry.binds_search()).map(|entry| entry.listed.clone()).collect()
+    }
+
+    /// A bound that the user names applies despite its clause `unchanged`.
+    pub fn applying_named(self, property: Option<&str>) -> Plan {
+        let is_set_aside = self.applied_by_search().iter().any(|entry| Some(entry.name.as_str()) == property);
+        if is_set_aside { self.ignoring_changes() } else { self }
+    }
+
     /// The expectations, and the bounds that do not apply. Figures and tables can show the values of both.
     pub fn measured_expectations(&self) -> Vec<Expectation> {
         let bound = |entry: &SetAside| entry.expectation.clone().filter(|expectation| expectation.claim.check().is_none());

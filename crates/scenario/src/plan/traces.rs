@@ -19,7 +19,6 @@ impl Plan {
     }
 
     /// Changes the paths by which [`Plan::to_json`] refers to the files of long traces.
-    #[doc(hidden)]
     pub fn relocate_traces(&mut self, relocate: impl Fn(&str) -> String) {
         for index in 0..self.populations.len() {
             let Some(trace) = self.request_trace(&self.populations[index].population) else { continue };

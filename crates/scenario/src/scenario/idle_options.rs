@@ -14,7 +14,6 @@ use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Caution, IdleOption, OptionError};
 
 /// Begins the names of the scenarios that are embedded in the command.
-#[doc(hidden)]
 pub const BUILT_IN_PREFIX: &str = "built-in:";
 
 /// If a scenario draws its options, one that has no effect in this many seeds gets a warning.

@@ -52,12 +52,12 @@ mod tests {
             (&outage, MeanMethod::Hoeffding, 0.9403, 1.0),
         ] {
             let summary = Summary::of(values, Support::Share).unwrap();
-            assert_eq!(summary.method(), Some(method), "{values:?}");
+            assert_eq!(summary.method, Some(method), "{values:?}");
             assert_eq!(Moments::in_passes(values.iter().copied()).1.method(Support::Share), Some(method), "{values:?}");
             assert_eq!(summary.runs_needed.is_some(), method == MeanMethod::RoughStudent, "{values:?}");
             assert!((summary.ci95.low - low).abs() < 1e-3 && (summary.ci95.high - high).abs() < 1e-3, "{summary:?}");
         }
-        assert_eq!(Summary::of(&[0.1; 3], Support::Share).unwrap().method(), Some(MeanMethod::EqualValues));
-        assert_eq!(Summary::of(&[0.1], Support::Share).unwrap().method(), None);
+        assert_eq!(Summary::of(&[0.1; 3], Support::Share).unwrap().method, Some(MeanMethod::EqualValues));
+        assert_eq!(Summary::of(&[0.1], Support::Share).unwrap().method, None);
     }
 }

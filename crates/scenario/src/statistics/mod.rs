@@ -119,6 +119,8 @@ pub struct Summary {
     pub max: f64,
     /// The 95 % confidence interval of the mean; unbounded for a single value.
     pub ci95: Interval,
+    /// The method of `ci95`; `None` for a single value or an infinite mean.
+    pub method: Option<MeanMethod>,
     /// If the sample is too small for `ci95` to be reliable, the sample size that would be needed.
     pub runs_needed: Option<u64>,
 }
@@ -126,15 +128,11 @@ pub struct Summary {
 impl Summary {
     /// Summarises the values, which must be in seed order. Returns `None` if there are none.
     pub fn of(values: &[f64], support: Support) -> Option<Summary> {
-        Summary::with_censored(values, 0, support)
+        Summary::in_passes(values.iter().copied(), values.len() as u64, 0, support)
     }
 
-    /// Like [`Summary::of`], with `censored` additional values that count as infinite. `None` if `observed` is empty.
-    pub fn with_censored(observed: &[f64], censored: u64, support: Support) -> Option<Summary> {
-        Summary::in_passes(observed.iter().copied(), observed.len() as u64, censored, support)
-    }
-
-    /// Like [`Summary::with_censored`] for `count` observed values, in bounded memory. Each clone of `observed` is one pass.
+    /// Summarises `count` observed values, and `censored` more that count as infinite, in bounded memory. `None` if `count` is 0.
+    /// Each clone of `observed` is one pass.
     pub fn in_passes(
         observed: impl Iterator<Item = f64> + Clone,
         count: u64,
@@ -150,9 +148,10 @@ impl Summary {
         let [min, p50, p90, p99, max] = ranks.map(|rank| order_statistics.at(rank));
         let (mean, moments) = Moments::in_passes(values);
         let ci95 = moments.interval(support, 0.95);
-        let is_student = || support != Support::Share || moments.method(support) == Some(MeanMethod::RoughStudent);
-        let runs_needed = moments.rough_below().filter(|_| is_student());
-        Some(Summary { count, censored, mean, p50, p90, p99, min, max, ci95, runs_needed })
+        let method = moments.method(support);
+        let is_student = support != Support::Share || method == Some(MeanMethod::RoughStudent);
+        let runs_needed = moments.rough_below().filter(|_| is_student);
+        Some(Summary { count, censored, mean, p50, p90, p99, min, max, ci95, method, runs_needed })
     }
 }
 
@@ -222,8 +221,8 @@ mod tests {
         assert_eq!((one.mean, one.p99, one.ci95.low, one.ci95.high), (3.0, 3.0, f64::NEG_INFINITY, f64::INFINITY));
         let five = Summary::of(&[5.0, 1.0, 3.0, 2.0, 4.0], Support::Real).unwrap();
         assert_eq!((five.mean, five.p50, five.p90, five.min, five.max), (3.0, 3.0, 5.0, 1.0, 5.0));
-        let never = Summary::with_censored(&[1.0], 1, Support::Real).unwrap();
+        let never = Summary::in_passes(iter::once(1.0), 1, 1, Support::Real).unwrap();
         assert_eq!((never.count, never.mean, never.p50, never.max), (1, f64::INFINITY, 1.0, f64::INFINITY));
-        assert_eq!(Summary::with_censored(&[], 3, Support::Real), None);
+        assert_eq!(Summary::in_passes(iter::empty(), 0, 3, Support::Real), None);
     }
 }

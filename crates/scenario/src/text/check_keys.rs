@@ -35,7 +35,7 @@ fn check_table(value: &SpannedValue<'_>, keys: &[Key], protocol: Option<&Protoco
     for key in keys {
         match value.get(key.name) {
             Some(child) if lacks_inline_table(&child, key) => {
-                problems.add(child.problem(format!("expected a table, found {}; write {}", child.describe(), key.takes)));
+                problems.add(child.problem(format!("expected a table, found {}; write {}", child.describe(), key.takes.text)));
             }
             Some(child) => check_shape(&child, &key.shape, protocol, problems),
             // Do not report a misspelled key as missing too: the unknown-key error already suggests it.
@@ -52,7 +52,7 @@ fn lacks_inline_table(value: &SpannedValue<'_>, key: &Key) -> bool {
         ValueShape::TableOrTables(_) => !value.is_table() && value.list().is_none(),
         _ => false,
     };
-    is_other_value && key.takes.starts_with('{')
+    is_other_value && key.takes.text.starts_with('{')
 }
 
 /// In an override, a key of the top level hides the option of the same name, such as `window`.
@@ -71,7 +71,7 @@ fn point_to_hidden_options(root: &SpannedValue<'_>, protocol: &Protocol, problem
 }
 
 fn missing_key_problem(value: &SpannedValue<'_>, key: &Key) -> Box<Problem> {
-    let message = format!("missing key \"{}\"; expected value: {}", key.name, key.takes);
+    let message = format!("missing key \"{}\"; expected value: {}", key.name, key.takes.text);
     let position = &value.node.position;
     let mut problem = position.problem(&value.child_path(key.name), message).with_help(key.doc).with_label("missing here");
     // The top-level table has no location to point at.

@@ -58,7 +58,6 @@ pub fn is_table_syntax(root: &SyntaxNode) -> bool {
 }
 
 /// Whether the file is valid TOML or JSON without any of the main keys of a scenario or a table, like `pyproject.toml`.
-#[doc(hidden)]
 pub fn belongs_to_other_tool(source: &Source<'_>) -> bool {
     let is_ours = |root: &SyntaxNode| {
         is_table_syntax(root)

@@ -1,4 +1,4 @@
-//! Keeps the time for a file with many cases linear. Each case is parsed several times, and the released functions take only text.
+//! Keeps the time for a file with many cases linear. Each case is parsed several times, and the functions that parse take only text.
 //! So the last such file stays parsed, and a case gets a tree without the cases that cannot concern it.
 
 use super::cases::{CASE, CASES, apply_case_and_overrides};

@@ -80,14 +80,12 @@ pub use crate::plan::editing_session::{EditingSession, SessionTransaction};
 pub use branches::format_branches;
 pub use clients::NO_BACKOFF;
 pub use error::{Errors, Origin, Problem, line_column};
-#[doc(hidden)]
 pub use file_kind::belongs_to_other_tool;
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use hosts::{IMMEDIATE, SERVICE_BY_KIND};
 pub(crate) use many_cases::parse_tree_of_case;
 pub use matrix::BuiltInMatrix;
 pub use protocol::{CHOICE_KEY, RIGHT_VARIANT};
-#[doc(hidden)]
 pub use python::PythonTable;
 pub use request_trace::TRACE_BYTES_MAX;
 pub use timeline::ending_fault;
@@ -143,7 +141,6 @@ pub fn required_files(source: &Source<'_>, overrides: &[Override]) -> Result<Vec
 }
 
 /// Those of the [`required_files`] that are traces, and may have up to [`TRACE_BYTES_MAX`].
-#[doc(hidden)]
 pub fn required_traces(source: &Source<'_>, overrides: &[Override]) -> Vec<RequiredFile> {
     parse_tree_of_case(source, overrides).map_or(Vec::new(), |root| with_empty_context(&root, files::collect_traces))
 }

@@ -19,7 +19,7 @@ use quorate_engine::time::{Nanos, format_duration};
 use rational::Rational;
 
 pub(crate) use literal::{corrected_spelling, duration_as_expression};
-pub use rates::{Rate, format_bytes_per_second, format_rate, parse_bytes_per_second, parse_rate};
+pub use rates::{Rate, format_rate, parse_bytes_per_second, parse_rate};
 pub(crate) use rates::{
     is_period, looks_like_rate, missing_bandwidth_unit_message, missing_rate_unit_message, to_bytes_per_second, to_rate,
 };

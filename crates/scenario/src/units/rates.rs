@@ -2,7 +2,7 @@
 
 use super::decimal::Decimal;
 use super::literal::{BYTE_UNITS, split_number};
-use super::{Dimension, Quantity, Rational, format_bytes, quoted, too_many_digits_message};
+use super::{Dimension, Quantity, Rational, quoted, too_many_digits_message};
 use quorate_engine::time::Nanos;
 
 /// A rate of events as a reduced fraction: `500/s` is 1 event per 2 ms.
@@ -131,11 +131,6 @@ pub fn format_rate(rate: Rate) -> String {
     }
 }
 
-/// The inverse of [`parse_bytes_per_second`].
-pub fn format_bytes_per_second(bytes_per_second: u64) -> String {
-    format!("{}/s", format_bytes(i128::from(bytes_per_second)))
-}
-
 fn per_nanosecond(amount: Option<Rational>, period_ns: Rational, text: &str) -> Result<Rational, String> {
     amount.and_then(|amount| amount.checked_div(period_ns)).ok_or_else(|| too_many_digits_message(text))
 }
@@ -233,7 +228,7 @@ mod tests {
             ("6MB/min", 100_000, "100KB/s"),
         ] {
             assert_eq!(parse_bytes_per_second(text), Ok(bytes), "{text}");
-            assert_eq!(format_bytes_per_second(bytes), formatted, "{text}");
+
             assert_eq!(parse_bytes_per_second(formatted), Ok(bytes), "{text}");
         }
     }

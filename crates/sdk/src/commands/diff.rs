@@ -12,7 +12,6 @@ use quorate_lab_core::compare::doubt::Doubt;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::sides::Sides;
 use quorate_lab_core::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab_core::internal::defines_metric;
 use quorate_run::measure::stored::may_be_derived;
 use quorate_run::run::Unanswered;
 use quorate_scenario::arithmetic::list::split_list;
@@ -145,7 +144,7 @@ fn compare_point(
     let estimate = |runs: [&MeasuredRuns; 2]| MeasuredRuns::sides(runs, indices.iter().copied());
     for name in names {
         let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
-        let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| defines_metric(plan, name)));
+        let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| plan.defines_metric(name)));
         if is_stored && !(may_be_derived(name) && is_derived()) {
             let columns = match name.as_str() {
                 FAILED => [failure_indicators(old_rows), failure_indicators(new_rows)],

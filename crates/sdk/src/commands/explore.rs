@@ -21,7 +21,6 @@ use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::explore::moment::starting_at;
 use quorate_lab_core::explore::outcomes::FoundOutcomes;
 use quorate_lab_core::explore::{Blocking, Counterexample, ExploreRequest, Explored, Search};
-use quorate_lab_core::internal::{collect_moments, collect_outcomes};
 use quorate_run::describe::plan_to_toml;
 use quorate_run::run::{RunFailure, trace_seed};
 use quorate_scenario::escape::{self, one_line};
@@ -152,8 +151,8 @@ fn search(
     };
     let mut search = Search::new(plan, &request, Box::new(proceed))?;
     match question {
-        Some(Question { moments: Some(moments), .. }) => collect_moments(&mut search, moments),
-        Some(question) => collect_outcomes(&mut search, &question.subject)?,
+        Some(Question { moments: Some(moments), .. }) => search.collect_moments(moments),
+        Some(question) => search.collect_outcomes(&question.subject)?,
         None => {}
     }
     let search = Arc::new(search);

@@ -90,7 +90,7 @@ fn keys_reference(keys: &'static [Key]) -> String {
 fn types_table(sections: &Sections) -> String {
     let mut types: Vec<(&str, &str)> = Vec::new();
     for row in sections.list.iter().flat_map(|section| &section.rows) {
-        for type_and_meaning in explain_types(row.key.takes) {
+        for type_and_meaning in explain_types(row.key.takes.text) {
             if !types.contains(&type_and_meaning) {
                 types.push(type_and_meaning);
             }
@@ -190,7 +190,7 @@ impl Section {
                 .keys_documented_in
                 .iter()
                 .map(|(path, section)| format!(" Keys: [{}](#{}).", markdown_code(path), anchor(section)));
-            let takes = markdown_code(row.key.takes);
+            let takes = markdown_code(row.key.takes.text);
             let meaning = escape_prose(&format!("{meaning}{}", key_schema_note(row.key))) + &link.collect::<String>();
             *text += &format!("| {} | {takes} | {default} | {meaning} |\n", markdown_code(&row.path));
         }
@@ -215,7 +215,7 @@ fn anchor(path: &str) -> String {
 /// Whether two tables have the same keys. Pointers cannot be compared, because a `const` may be instantiated at several
 /// addresses.
 fn have_same_keys(keys: &[Key], other_keys: &[Key]) -> bool {
-    let content = |key: &Key| (key.name, key.takes, key.doc);
+    let content = |key: &Key| (key.name, key.takes.text, key.doc);
     keys.iter().map(content).eq(other_keys.iter().map(content))
 }
 

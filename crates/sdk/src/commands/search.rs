@@ -7,11 +7,11 @@ use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
-use quorate_lab_core::internal::{applied_by_search, not_applied};
 use quorate_lab_core::search::boundary::find_boundary;
 use quorate_lab_core::search::tuning::tune;
 use quorate_lab_core::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion};
 use quorate_scenario::expect::proviso::NotApplied;
+use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;
 use std::sync::Once;
 
@@ -31,8 +31,8 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
             warn_once(&quorate_scenario::scenario::warnings(&plan, &texts.source(), &overrides));
             warn_unless_repeating([&plan]);
         });
-        let applied = applied_by_search(&plan);
-        let left_out = not_applied(&plan).into_iter().filter(|entry| !applied.contains(entry));
+        let applied = plan.applied_by_search();
+        let left_out = plan.not_applied().into_iter().filter(|entry| !applied.contains(entry));
         warn_once(
             &left_out.map(|entry| format!("warning: not applied at some of the searched values: {entry}")).collect::<Vec<_>>(),
         );
@@ -53,7 +53,7 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
     let replay = |setting: &[Override], first_seed: u64, seeds: u64, column: Option<usize>| {
         let mut sets = sets_with(setting);
         // The run must be judged by the same bounds as in the search.
-        for NotApplied { name, text, .. } in load(setting).iter().flat_map(applied_by_search) {
+        for NotApplied { name, text, .. } in load(setting).iter().flat_map(Plan::applied_by_search) {
             let start = format!("expect.{name}=");
             sets.retain(|set| !set.starts_with(&start));
             sets.push(start + &text);
@@ -106,7 +106,7 @@ fn question(flags: &SearchFlags) -> Question {
 }
 
 /// A search runs one case alone, so it judges no comparison.
-fn check_comparisons(flags: &SearchFlags, plan: &quorate_scenario::plan::Plan) -> Result<(), CliError> {
+fn check_comparisons(flags: &SearchFlags, plan: &Plan) -> Result<(), CliError> {
     let notes: Vec<String> =
         crate::running::verdicts::unjudged_comparisons(plan).map(|(_, note)| format!("warning: {note}")).collect();
     if !notes.is_empty() && plan.expectations.is_empty() && matches!(question(flags), Question::Boundary(_)) {

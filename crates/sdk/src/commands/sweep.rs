@@ -20,7 +20,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.summary.columns)?;
     let (request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
     let sweep = plan_sweep(loader, &request, &[&request.design.columns[..], &flags.summary.columns].concat())?;
-    let mut sweep = quorate_lab_core::internal::with_sized_parts(sweep);
+    let mut sweep = sweep.with_sized_parts();
     let folder = Folder::new(&out);
     summary::check_flags(flags, &request.columns, &sweep)?;
     let pool = thread_pool(flags.threads)?;

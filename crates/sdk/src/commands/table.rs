@@ -14,7 +14,6 @@ use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print,
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
 use quorate_lab_core::figures::{Chart, Width};
-use quorate_lab_core::internal::scenario_of_cell;
 use std::path::{Path, PathBuf};
 
 const CELL_HINT: &str = "To print the scenario of a cell, add --cell 'ROW | COLUMN' (names or numbers).\n\
@@ -39,8 +38,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
         return print_cell(&plan, cell);
     }
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
-    let table = run_plan(&plan, flags.threads, "runs")?;
-    let report = table.labelled(&plan);
+    let report = run_plan(&plan, flags.threads, "runs")?;
     match flags.format {
         TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
         TableFormat::Md => print(&report.to_markdown())?,
@@ -50,7 +48,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
     }
     if let Some(file) = &flags.plot {
         let figure = default_figure(&plan, &report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
-        write_file(file, &with_caveats(Chart { width: Width::Double, ..figure }, &table, "").to_svg())?;
+        write_file(file, &with_caveats(Chart { width: Width::Double, ..figure }, &report, "").to_svg())?;
     }
     Ok(Status::Held)
 }
@@ -60,7 +58,7 @@ fn print_cell(table: &LoadedTable, text: &str) -> Result<Status, CliError> {
     let cell = select_cell(table, text)?;
     let (scenario, _) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
     let texts = SourceTexts::read(&library::join(&table.folder, &scenario.path))?;
-    let copy = scenario_of_cell(table, cell.scenario, &texts.source());
+    let copy = table.scenario_text(cell.scenario, &texts.source());
     let copy = copy.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let runs = (cell.seeds > 0).then(|| format!("To repeat its runs: {} run FILE --seeds {}", program(), cell.seeds));
     let comments =
@@ -79,7 +77,7 @@ fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
     for (index, plan) in plans.iter().enumerate() {
         let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
         let report = run_plan(plan, flags.threads, &label)?;
-        let report = report.labelled(plan);
+
         let separator = if index == 0 { "" } else { "\n" };
         match flags.format {
             TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,

@@ -9,11 +9,13 @@ use crate::flags::VerifyFlags;
 use crate::loading::Loader;
 use crate::running::inputs::{changes, describe_changes, with_inputs};
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
+use quorate_engine::stored::link_syncs_across_crashes;
+use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab_core::corrections::{Change, Correction};
-use quorate_lab_core::internal::trace_seed_as_released;
-use quorate_run::run::trace_seed;
+use quorate_run::run::{RunFailure, RunReport, trace_adjusted_seed, trace_seed};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 
 /// The text lists this many differences, and JSON all.
@@ -124,7 +126,7 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
     }
     let mut run = run.inspect_err(mention_version)?;
     if run.0.root != certificate.results.root && run.0.digest == certificate.results.digest {
-        let released = Results::of_run(&plan, seed, trace_seed_as_released, &run_error)?;
+        let released = Results::of_run(&plan, seed, trace_with_old_causes, &run_error)?;
         if released.0.root == certificate.results.root {
             run = released;
         }
@@ -211,4 +213,9 @@ impl Finding {
         }
         if details.is_empty() { text } else { format!("{text}\n{details}") }
     }
+}
+
+/// Traces a run with the causes that the certificates of version 0.1.0 hash.
+fn trace_with_old_causes(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    trace_adjusted_seed(plan, seed, selection, link_syncs_across_crashes)
 }

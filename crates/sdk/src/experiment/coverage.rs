@@ -6,7 +6,6 @@ use crate::sweeps::stored_result::Row;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::internal::applied_by_search;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::cases::CASE;
@@ -87,7 +86,7 @@ pub(super) fn removed_measures(paired: &PairedRuns<'_>, comparisons: &mut Vec<Co
 /// An expectation may change either its name or its text. One that only a flag sets aside, by its clause `unchanged`, is not gone.
 pub(super) fn removed_expectations(paired: &PairedRuns<'_>, plan: &Plan) -> Result<Vec<Removal>, CliError> {
     let mut kept = paired.expectations(1)?;
-    kept.extend(applied_by_search(plan).into_iter().map(|entry| [entry.name, entry.text]));
+    kept.extend(plan.applied_by_search().into_iter().map(|entry| [entry.name, entry.text]));
     let mut removed = paired.expectations(0)?;
     removed.retain(|[name, text]| kept.iter().all(|[kept_name, kept_text]| kept_name != name && kept_text != text));
     Ok(removed.into_iter().map(|[name, _]| Removal { kind: "expectation", names: vec![name] }).collect())

@@ -8,7 +8,6 @@ use crate::sweeps::run_until_halt;
 use crate::sweeps::work::{Halt, Halts};
 use crate::terminal::CliError;
 use quorate_engine::Wire;
-use quorate_lab_core::internal::{temporary_sweep, whole_stored_runs, with_earlier_runs};
 use quorate_lab_core::sweep::{Manifest, Sweep};
 use quorate_run::measure::row::RunRow;
 use std::path::{Path, PathBuf};
@@ -37,7 +36,7 @@ impl<'a> GrowingSweep<'a> {
             self.longest = kept.as_deref().and_then(|folder| Results::open(self.loader, folder).ok());
         }
         let sweep = match &self.longest {
-            Some(earlier) => Arc::new(with_earlier_runs(self.with_seeds(seeds)?, self.read(earlier, seeds)?)),
+            Some(earlier) => Arc::new(self.with_seeds(seeds)?.with_earlier_runs(self.read(earlier, seeds)?)),
             None if seeds == self.sweep.manifest.seeds => self.sweep.clone(),
             None => Arc::new(self.with_seeds(seeds)?),
         };
@@ -53,7 +52,7 @@ impl<'a> GrowingSweep<'a> {
 
     fn with_seeds(&self, seeds: u64) -> Result<Sweep, CliError> {
         let Manifest { file, set, axes, first_seed, .. } = &self.sweep.manifest;
-        temporary_sweep(file, set, axes.clone(), self.sweep.plans().to_vec(), seeds, *first_seed).map_err(CliError::Input)
+        Sweep::new(file, set, axes.clone(), self.sweep.plans().to_vec(), seeds, *first_seed).map_err(CliError::Input)
     }
 
     /// Its name stands for all that decides the runs, but the code and the number of seeds.
@@ -71,7 +70,7 @@ impl<'a> GrowingSweep<'a> {
             let (rows, mut runs) = (earlier.manifest.rows_of(point), Vec::new());
             reader.seek(rows.start);
             while let Some(block) = reader.next(rows.end.min(rows.start + seeds))? {
-                let stored = reader.evidence()?.and_then(|evidence| whole_stored_runs(&sweep, &block, evidence));
+                let stored = reader.evidence()?.and_then(|evidence| sweep.whole_stored_runs(&block, evidence));
                 runs.extend(
                     stored.ok_or_else(|| CliError::System("the kept runs lack the verdicts of their checks".to_string()))?,
                 );

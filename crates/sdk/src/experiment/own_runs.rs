@@ -4,9 +4,8 @@ use crate::resources::spill;
 use crate::sweeps::read::{Reader, Results};
 use crate::terminal::CliError;
 use quorate_check::Verdict;
-use quorate_lab_core::internal::{add_to_stopping_test, stored_runs};
 use quorate_run::run::StoppingTest;
-use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
+use quorate_run::run::{PlanRuns, RunSummary};
 use quorate_scenario::expect::{StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 
@@ -46,11 +45,11 @@ impl OwnSeeds {
         let rows = results.manifest.rows_of(point);
         reader.seek(rows.start);
         while let Some(block) = reader.next(rows.end)? {
-            let stored = reader.evidence()?.and_then(|evidence| stored_runs(sweep, &block, evidence));
+            let stored = reader.evidence()?.and_then(|evidence| sweep.stored_runs(&block, evidence));
             for run in stored.ok_or_else(|| CliError::System("the stored runs lack the verdicts of their checks".to_string()))? {
                 runs.add_run(&run).map_err(spill::error)?;
                 if decided.is_none() {
-                    add_to_stopping_test(&mut stopping, plan, &run);
+                    stopping.add_run(&run);
                     decided = stopping.is_decided().then(|| runs.summarise(stopping.rule())).transpose().map_err(spill::error)?;
                     decided.take_if(|report| self.may_grow && stopping.extend_if_close(report));
                 } else if run.verdict == VerdictStatus::Failed {

@@ -16,7 +16,7 @@ use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_lab_core::sweep::PointVerdict;
-use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::RunSummary;
 use quorate_scenario::expect::VerdictStatus::{Failed, Held};
 use std::sync::Arc;
 

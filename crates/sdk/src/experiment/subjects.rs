@@ -10,8 +10,8 @@ use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
 use quorate_lab_core::table::parse::is_table;
+use quorate_run::run::RunSummary;
 use quorate_run::run::check_with_protocol;
-use quorate_run::run::plan_runs::RunSummary;
 use quorate_scenario::plan::Plan;
 use std::path::{Path, PathBuf};
 

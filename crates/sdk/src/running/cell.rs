@@ -4,7 +4,6 @@ use super::emphasis::{counted_svg, path_svg};
 use super::story::describe_run;
 use quorate_engine::Time;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab_core::internal::measured_part;
 use quorate_lab_core::table::counted::MeasuredPart;
 use quorate_lab_core::table::{SelectedCell, TablePlan};
 use quorate_lab_core::why::bill::BilledRun;
@@ -31,7 +30,7 @@ impl CellRun {
         let mut plan = plan.clone();
         // The summary of the file describes the scenario before the table has changed it.
         plan.summary = format!("{}: {}", table.name(), cell.name);
-        Ok(CellRun { plan, seed, start, measured: measured_part(table, cell, seed)? })
+        Ok(CellRun { plan, seed, start, measured: table.measured_part(cell, seed)? })
     }
 
     /// A diagram that marks the messages or the path that the cell measures, if it measures either.

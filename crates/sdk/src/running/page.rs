@@ -9,7 +9,6 @@ use crate::terminal::{CliError, shell_quoted};
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::Trace;
 use quorate_lab_core::figures::{Chart, RunData, dark_page_css, default_kind};
-use quorate_lab_core::internal::{not_applied, trace_with_states};
 use quorate_playground::pictures::default_chart;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::measure::caveats::MARK;
@@ -17,8 +16,8 @@ use quorate_run::report::cases::Case;
 use quorate_run::report::html::{self, Source, verdicts};
 use quorate_run::report::section::Section;
 use quorate_run::report::text::describe_setting;
-use quorate_run::run::plan_runs::RunSummary;
-use quorate_run::run::{RunFailure, RunReport, Verify, run_seed};
+use quorate_run::run::states::trace_with_states;
+use quorate_run::run::{RunFailure, RunReport, RunSummary, Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
 use quorate_trace::story::narrate_failure;
@@ -99,7 +98,7 @@ pub(crate) fn page(
     let verdict = comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max);
     let mut results = verdicts(verdict, &seeds_text, &cases);
     results.extend(
-        not_applied(plan).iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
+        plan.not_applied().iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
     );
     results.extend(report.caveats.lines().iter().map(|line| format!("<p>{MARK} {}</p>\n", html::escape_markup(line))));
     results += &figures_html(&figures);

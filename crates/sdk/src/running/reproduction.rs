@@ -7,7 +7,7 @@ use quorate_check::Verdict;
 use quorate_lab_core::shrink::{expectation_of_one_run, first_failure};
 use quorate_lab_core::why::bill::BillSubject;
 use quorate_run::report::cases::Case;
-use quorate_run::run::{MultiRunReport, RunReport};
+use quorate_run::run::{RunReport, RunSummary};
 use quorate_scenario::expect::{Claim, Comparator, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_scenario::plan::Plan;
 use std::path::Path;
@@ -37,14 +37,14 @@ impl Reproduction {
     }
 
     /// A run that violates `check`. The command names the check unless nothing else has failed.
-    fn of_check(report: &MultiRunReport<'_>, check: Option<&str>, seed: u64) -> Reproduction {
+    fn of_check(report: &RunSummary<'_>, check: Option<&str>, seed: u64) -> Reproduction {
         let failure_count = report.cases().iter().filter(|case| case.standing == VerdictStatus::Failed).count();
         let property = check.filter(|_| failure_count > 1).map(str::to_string);
         Reproduction { property, ..Reproduction::of_seeds(seed, 1) }
     }
 
     /// The worst run of a case, or all runs if no single one fails it.
-    pub(crate) fn of_case(report: &MultiRunReport<'_>, case: &Case) -> Reproduction {
+    pub(crate) fn of_case(report: &RunSummary<'_>, case: &Case) -> Reproduction {
         let expectation =
             report.plan.expectations.iter().find(|expectation| Some(&expectation.name) == case.expectation.as_ref());
         let check = if case.expectation.is_none() {
@@ -65,7 +65,7 @@ impl Reproduction {
     }
 
     /// The run that the report's headline is about, or else the first that fails, or all runs if there is none.
-    pub(crate) fn of_report(report: &MultiRunReport<'_>) -> Reproduction {
+    pub(crate) fn of_report(report: &RunSummary<'_>) -> Reproduction {
         if let Some(seed) = report.seed_of_headline() {
             let violated = report
                 .checks

@@ -8,6 +8,7 @@ use super::playground;
 use super::repetition::{self, warn};
 use super::reproduction::{Reproduction, latency_step};
 use super::verdicts::{unjudged_comparisons, write_junit};
+use quorate_run::schedule::write_out_for_file;
 
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
@@ -21,14 +22,12 @@ use crate::resources::spill;
 use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
 use quorate_lab_core::guide::Guide;
-use quorate_lab_core::internal::row_of;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::diagnosis::DiagnosisTally;
 use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
-use quorate_run::run::plan_runs::RunSummary;
 use quorate_run::run::{
-    MarkTally, Overloaded, ReportDetail, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate,
+    MarkTally, Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
 };
 use quorate_scenario::expect::checks::has_hung;
 use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
@@ -96,7 +95,7 @@ pub(crate) fn run_one(
         document_with_doubt(document, doubt.as_deref())
     });
     if let Some(path) = &flags.junit {
-        let summary = RunSummary::of(plan, &[row_of(&report)], StoppingRule::SingleRun);
+        let summary = RunSummary::of(plan, &[report.row()], StoppingRule::SingleRun);
         write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
     }
     if let Some(out) = out {
@@ -137,7 +136,7 @@ fn document_with_doubt(mut report: Value, doubt: Option<&str>) -> String {
 /// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
 fn write_schedule(scenario: ScenarioInput<'_>, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
     let to_cli_error = |failure| scenario.run_error(report.seed, &failure);
-    let mut schedule = quorate_lab_core::internal::recording(plan, report.seed).map_err(to_cli_error)?;
+    let mut schedule = write_out_for_file(plan, report.seed).map_err(to_cli_error)?;
     let (outcome, inputs) = with_inputs(|| simulate(&schedule, schedule.seed));
     if outcome.map_err(to_cli_error)?.digest != report.outcome.digest {
         return Err(CliError::System(format!(
@@ -187,7 +186,7 @@ fn run_many(
         let reached = report.outcome.observations.marks().to_vec();
         let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
         let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values.clone());
-        Ok((row_of(&report), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
+        Ok((report.row(), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();
@@ -205,7 +204,8 @@ fn run_many(
                 history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
                 out.add_run(&result.to_json(plan))?;
             }
-            let is_last = flags.fail_fast && quorate_lab_core::internal::add_to_stopping_test(&mut stopping, plan, &result);
+            stopping.add_run(&result);
+            let is_last = flags.fail_fast && stopping.has_failed_for_good(&result);
             results.add_run(&result).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };
@@ -231,9 +231,9 @@ fn run_many(
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, scenario, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
-        true => summary.full_text(report_style(), &|_| run_command(scenario, flags, &reproduction).join(" ")),
+        true => summary.to_text(report_style(), &|_| run_command(scenario, flags, &reproduction).join(" ")),
         false => {
-            summary.short_text(report_style())
+            summary.to_summary(report_style())
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
                 + &latency_step(scenario, plan, &summary.expectations, first_seed, false)
         }

@@ -5,12 +5,11 @@ use crate::resources::parallel::run_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
-use quorate_lab_core::internal::add_to_stopping_test;
 use quorate_lab_core::search::runner::Runner;
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::hangs::is_fatal_hang;
-use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
 use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{PlanRuns, RunSummary};
 use quorate_run::run::{run_seed_row, run_seed_row_with};
 use quorate_scenario::expect::StoppingRule;
 
@@ -71,8 +70,8 @@ pub(crate) fn run_seeds<'p>(
             run_seed_row_with(plan, seed, wanted).map_err(|failure| run_error(seed, &failure))
         };
         let add_run = |run: RunRow| {
-            let has_failed = add_to_stopping_test(&mut stopping, plan, &run);
-            let is_last = stopping.is_decided() || stops_at_failure && has_failed;
+            stopping.add_run(&run);
+            let is_last = stopping.is_decided() || stops_at_failure && stopping.has_failed_for_good(&run);
             runs.add_run(&run).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };

@@ -7,11 +7,9 @@ use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
-use quorate_lab_core::figures::{Chart, comparison_figure, costs_figure, labelled_claims_figure};
-use quorate_lab_core::internal::{report_of_table, run_table_job};
+use quorate_lab_core::figures::{Chart, claims_figure, comparison_figure, costs_figure};
 use quorate_lab_core::search::tuning::tune;
 use quorate_lab_core::search::{SearchError, Tuning};
-use quorate_lab_core::table::measured::MeasuredTable;
 use quorate_lab_core::table::{Job, TablePlan, TableReport, TableSearch};
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::RunFailure;
@@ -24,14 +22,15 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 
 /// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug. `label` follows
 /// the number of runs in the progress bar.
-pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<MeasuredTable, CliError> {
+pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
     let jobs = plan.jobs();
-    super::repetition::warn_unless_repeating(quorate_lab_core::internal::plans_of_table(plan));
+    super::repetition::warn_unless_repeating(plan.plans());
     let results: Vec<RunRow> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
-        run_table_job(plan, job).map_err(|failure| run_error(plan, job, &failure))
+        plan.run(job).map_err(|failure| run_error(plan, job, &failure))
     })?;
-    let (mut report, estimates, mut bugs) = report_of_table(plan, &results);
+    let mut report = plan.report(&results);
+    let mut bugs = plan.bugs_in(&results);
     bugs.retain(|_| results.len() as u64 >= SHRINKING_RUNS_MIN);
     let shrunk_faults = hide_caught_panics(|| {
         run_jobs(threads, bugs.len() as u64, "bugs", |index| {
@@ -51,7 +50,7 @@ pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) ->
         let results = run_jobs(threads, searches.len() as u64, "searches", |index| run_search(plan, &searches[index as usize]))?;
         plan.add_searches(&mut report, &results);
     }
-    Ok(MeasuredTable::new(plan, report, estimates))
+    Ok(report)
 }
 
 fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, CliError> {
@@ -79,12 +78,12 @@ pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter
     match &report.comparison {
         Some(comparison) => comparison_figure(report, comparison, name_filter),
         None if report.has_growth() => costs_figure(plan, report, name_filter),
-        None => labelled_claims_figure(plan.label(report), name_filter),
+        None => claims_figure(report, name_filter),
     }
 }
 
 /// Adds to a figure of the rows whose names contain `name_filter` what is amiss with their values.
-pub(crate) fn with_caveats(mut chart: Chart, table: &MeasuredTable, name_filter: &str) -> Chart {
+pub(crate) fn with_caveats(mut chart: Chart, table: &TableReport, name_filter: &str) -> Chart {
     chart.add_caveats(table.caveats(name_filter));
     chart
 }

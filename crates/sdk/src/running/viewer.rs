@@ -2,10 +2,10 @@
 
 use quorate_engine::collections::CompactSort;
 use quorate_engine::trace::Trace;
-use quorate_lab_core::internal::trace_periods;
 use quorate_lab_core::why::bill::BilledRun;
 use quorate_playground::pictures::{bill_json, synopsis_json, viewed_run};
 use quorate_run::run::RunReport;
+use quorate_run::run::states::trace_periods;
 use quorate_trace::RunInfo;
 use quorate_trace::describe::describe_request;
 use quorate_trace::viewer::{further_recording, instants_without_states};

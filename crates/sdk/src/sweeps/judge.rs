@@ -3,7 +3,6 @@
 use super::read::{Reader, Results};
 use crate::resources::spill;
 use crate::terminal::CliError;
-use quorate_lab_core::internal::add_to_judge;
 use quorate_lab_core::sweep::{PointJudge, PointVerdict};
 use quorate_scenario::expect::{Expectation, VerdictStatus};
 
@@ -76,6 +75,6 @@ pub(crate) fn add_probes(results: &Results, probes: &[Expectation], verdicts: &m
 
 fn judge_point(results: &Results, point: u64, expectations: &[Expectation]) -> Result<PointVerdict, CliError> {
     let mut judge = point_judge(results, point, expectations);
-    results.reader(judge.columns().to_vec()).read_point(point, |block| add_to_judge(&mut judge, block))?;
+    results.reader(judge.columns().to_vec()).read_point(point, |block| judge.add_block(block))?;
     judge.finish().map_err(spill::error)
 }

@@ -7,25 +7,24 @@ use crate::resources::spill;
 use crate::terminal::CliError;
 use quorate_lab_core::figures::sweep::point_table::PointTable;
 use quorate_lab_core::figures::sweep::source::SweepSource;
-use quorate_lab_core::figures::{Chart, SweepChart, SweepMeasure};
-use quorate_lab_core::internal::{draw_sweep, measure_table, sweep_table};
+use quorate_lab_core::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use quorate_lab_core::sweep::PointVerdict;
 use quorate_lab_core::sweep::point_measures::{PointEstimator, PointMeasures};
 use quorate_run::measure::estimate::Estimate;
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
 pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<[Chart; 2], CliError> {
-    draw_sweep(figure, verdicts, |measures| estimate_measures(results, measures, figure.points()))
+    figure.draw(verdicts, &mut |measures| estimate_measures(results, measures, figure.points()))
 }
 
 /// `verdicts` are those on all points, or empty if they are unknown.
 pub(crate) fn tabulate(results: &Results, columns: &[String], verdicts: &[PointVerdict]) -> Result<PointTable, CliError> {
     let expectations = judge::expectations(results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
     let source = SweepSource { manifest: &results.manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
-    let (probes, table) = sweep_table(source, columns).map_err(CliError::Input)?;
+    let table = SweepTable::new(source, columns).map_err(CliError::Input)?;
     let (points, mut verdicts) = (Vec::from_iter(0..results.manifest.points()), verdicts.to_vec());
-    judge::add_probes(results, &probes, &mut verdicts)?;
-    measure_table(&table, &verdicts, |measures| estimate_measures(results, measures, &points))
+    judge::add_probes(results, &table.probes, &mut verdicts)?;
+    table.measure(&verdicts, &mut |measures| estimate_measures(results, measures, &points))
 }
 
 /// The estimates of each measure at each of the points.

@@ -14,11 +14,10 @@ use crate::resources::spill;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::internal::add_to_judge;
-use quorate_lab_core::sweep::print::to_csv_with_verdicts;
+use quorate_lab_core::sweep::print::to_csv;
 use quorate_lab_core::sweep::{
     FailureGroups, PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note, rows_agree,
-    to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text,
+    to_markdown, verdicts_to_csv, verdicts_to_text,
 };
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::text::cases::CASE;
@@ -47,8 +46,8 @@ pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {
     results.folder.refuse_foreign_summaries()?;
     let merged = summarise_points(results)?;
     let Merged { results: results @ Results { manifest, folder, .. }, digest, points, verdicts, failures, .. } = &merged;
-    let csv = folder.write_text("summary.csv", &to_csv_with_verdicts(manifest, points, verdicts))?;
-    let markdown = to_markdown_with_verdicts(manifest, points, verdicts, &digest.to_string());
+    let csv = folder.write_text("summary.csv", &to_csv(manifest, points, verdicts))?;
+    let markdown = to_markdown(manifest, points, verdicts, &digest.to_string());
     let markdown = folder.write_text("summary.md", &(markdown + &failures::to_markdown(results, failures)))?;
     let mut summary_paths = vec![csv, markdown];
     if !verdicts.is_empty() {
@@ -83,7 +82,7 @@ pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
             summariser.add_rows(manifest, &block);
             failures.add_rows(manifest, &block, reader.evidence()?);
             if let Some(judge) = &mut judge {
-                add_to_judge(judge, reader.stored(&block)?).map_err(spill::error)?;
+                judge.add_block(reader.stored(&block)?).map_err(spill::error)?;
             }
             part_digest.add(manifest, &block);
             let part = manifest.partitioning.part_of(block.first);

@@ -32,7 +32,6 @@ use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
 use quorate_lab_core::figures::sweep::source::SweepSource;
-use quorate_lab_core::internal::{temporary_sweep, with_sized_parts};
 use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_program::folders::TemporaryFolder;
 use quorate_scenario::plan::Plan;
@@ -81,7 +80,7 @@ pub(crate) fn run_until_halt(
 ) -> Result<Result<Results, Halt>, CliError> {
     let temporary =
         TemporaryFolder::create().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
-    let sweep = if out.is_some() { Arc::new(with_sized_parts(Arc::unwrap_or_clone(sweep))) } else { sweep };
+    let sweep = if out.is_some() { Arc::new(Arc::unwrap_or_clone(sweep).with_sized_parts()) } else { sweep };
     let (path, manifest) = (out.unwrap_or(temporary.path()), &sweep.manifest);
     let folder = Folder::new(path);
     folder.claim(&sweep, manifest, Some(&String::from_utf8_lossy(&request.texts.bytes)))?;
@@ -138,7 +137,7 @@ pub(crate) fn plan_sweep(loader: &Loader, request: &SweepRequest, measures: &[St
 /// Lends what the measures of a sweep can refer to. The expectations are those of the first point.
 pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>) -> T) -> T {
     let plan_at = &|point: u64| sweep.plans().get(point as usize).cloned();
-    let expectations = &quorate_lab_core::internal::measured_expectations(&sweep.plans()[0]);
+    let expectations = &sweep.plans()[0].measured_expectations();
     action(SweepSource { manifest: &sweep.manifest, expectations, plan_at })
 }
 
@@ -146,7 +145,7 @@ fn plan_grid(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<
     let (axes, plans) = plan_points(loader, request, set)?;
     let seeds = request.seeds.unwrap_or(plans[0].ci.seeds.into());
     let first_seed = request.seed.unwrap_or(plans[0].seed);
-    temporary_sweep(&request.file.to_text(), set, axes, plans, seeds, first_seed).map_err(CliError::Input)
+    Sweep::new(&request.file.to_text(), set, axes, plans, seeds, first_seed).map_err(CliError::Input)
 }
 
 fn plan_points(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<(Vec<Axis>, Vec<Plan>), CliError> {

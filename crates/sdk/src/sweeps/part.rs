@@ -18,7 +18,6 @@ use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::types::{ColumnPath, Type, TypePtr};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Hasher64;
-use quorate_harness::hosted::intern;
 use quorate_lab_core::sweep::columns::CAVEATS_COLUMN;
 use quorate_lab_core::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
 use std::hash::Hasher;
@@ -34,7 +33,7 @@ const EVIDENCE_KEY: &str = "quorate.evidence";
 
 pub(super) use super::part_error::PartError;
 
-/// Encodes a part. `rows` are all of its rows, and `caveats` are its [`quorate_lab_core::internal::caveat_cells`].
+/// Encodes a part. `rows` are all of its rows, and `caveats` are its [`Sweep::caveat_cells`].
 pub(crate) fn encode(
     manifest: &Manifest,
     quantities: &[QuantityColumn],
@@ -286,7 +285,7 @@ impl Part {
         let row_count = self.file.metadata().file_metadata().num_rows() as usize;
         let malformed = || ParquetError::General("the evidence is malformed".to_string());
         // Names are interned. A registry would not do, because any program can merge any sweep.
-        self.evidence.as_ref().map(|bytes| Evidence::from_bytes(bytes, row_count, intern).ok_or_else(malformed)).transpose()
+        self.evidence.as_ref().map(|bytes| Evidence::from_bytes(bytes, row_count).ok_or_else(malformed)).transpose()
     }
 
     /// Starts reading at the part's first row, whose number is `first_row`. `metric_columns` are indices into the manifest's

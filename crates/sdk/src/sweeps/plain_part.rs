@@ -5,7 +5,6 @@
 
 pub(super) use super::part_error::PartError;
 use quorate_engine::outcome::Digest;
-use quorate_harness::hosted::intern;
 use quorate_lab_core::sweep::{Cells, Evidence, Manifest, QuantityColumn, RowDigest, Rows};
 use quorate_scenario::expect::VerdictStatus;
 use std::sync::Arc;
@@ -65,7 +64,7 @@ impl Part {
     }
 
     pub(crate) fn evidence(&self) -> FormatResult<Option<Evidence>> {
-        let evidence = Evidence::from_bytes(&self.evidence, self.records.len() / self.record_bytes, intern);
+        let evidence = Evidence::from_bytes(&self.evidence, self.records.len() / self.record_bytes);
         evidence.map(Some).ok_or("the evidence is malformed")
     }
 

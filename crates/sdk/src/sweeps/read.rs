@@ -14,7 +14,6 @@ use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::stored::StoredComparisons;
-use quorate_lab_core::internal::stored_notes;
 use quorate_lab_core::sweep::stored_rows::StoredBlock;
 use quorate_lab_core::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ranges};
 use quorate_program::folders::TemporaryFolder;
@@ -217,7 +216,7 @@ impl Reader<'_> {
     pub(crate) fn stored<'b>(&'b mut self, rows: &'b Rows) -> Result<StoredBlock<'b>, CliError> {
         static UNUSED: LazyLock<RunNotes> = LazyLock::new(RunNotes::default);
         let (point, _) = self.results.manifest.point_and_seed(rows.first);
-        let has_notes = self.evidence()?.is_some_and(|evidence| stored_notes(evidence, point, rows.first).is_some());
+        let has_notes = self.evidence()?.is_some_and(|evidence| evidence.notes(point, rows.first).is_some());
         if !has_notes && self.assumed_notes.as_ref().is_none_or(|(known, _)| *known != point) {
             self.assumed_notes = Some((point, RunNotes::of_earlier_release(self.results.plan(point).as_ref())));
         }
@@ -230,8 +229,7 @@ impl Reader<'_> {
     pub(crate) fn notes(&mut self, rows: &Rows) -> Result<Vec<RunNotes>, CliError> {
         let (point, _) = self.results.manifest.point_and_seed(rows.first);
         let StoredBlock { evidence, assumed_notes, .. } = self.stored(rows)?;
-        let notes_of =
-            |row| evidence.and_then(|evidence| stored_notes(evidence, point, row)).unwrap_or_else(|| assumed_notes.clone());
+        let notes_of = |row| evidence.and_then(|evidence| evidence.notes(point, row)).unwrap_or_else(|| assumed_notes.clone());
         Ok((rows.first..).take(rows.len()).map(notes_of).collect())
     }
 

@@ -75,7 +75,9 @@ impl<'f> Earlier<'f> {
         }
         let sweep = match (&self.plans, &sweep.manifest) {
             (Some(plans), Manifest { file, set, axes, seeds, first_seed, .. }) => {
-                Sweep::new(file, set, axes.clone(), plans.clone(), *seeds, *first_seed).map_err(|reason| self.refusal(&reason))?
+                Sweep::new(file, set, axes.clone(), plans.clone(), *seeds, *first_seed)
+                    .map_err(|reason| self.refusal(&reason))?
+                    .with_sized_parts()
             }
             (None, _) => sweep,
         };

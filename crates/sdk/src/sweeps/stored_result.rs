@@ -8,7 +8,6 @@ use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::intern;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
-use quorate_lab_core::internal::{check_verdicts, stored_notes};
 use quorate_run::measure::notes::RunNotes;
 use quorate_run::measure::row::RunRow;
 use quorate_scenario::expect::VerdictStatus;
@@ -155,8 +154,10 @@ impl StoredResult {
                         let row = block.first + index as u64;
                         let (number, seed) = results.manifest.point_and_seed(row);
                         let evidence = reader.evidence()?;
-                        let checks = evidence.and_then(|evidence| check_verdicts(evidence, number, row)).map(standings);
-                        let notes = evidence.and_then(|evidence| stored_notes(evidence, number, row));
+                        let checks = evidence
+                            .and_then(|evidence| evidence.check_verdicts(number, row))
+                            .map(|checks| standings(checks.iter().map(|(check, verdict)| (*check, verdict.name()))));
+                        let notes = evidence.and_then(|evidence| evidence.notes(number, row));
                         rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), checks, notes });
                     }
                 }

@@ -7,7 +7,7 @@ use crate::flags::{SweepFlags, TableFormat};
 use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print, print_json};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::internal::sweep_table;
+use quorate_lab_core::figures::SweepTable;
 use quorate_lab_core::sweep::Sweep;
 use std::path::Path;
 
@@ -24,7 +24,7 @@ pub(crate) fn check_flags(flags: &SweepFlags, columns: &[String], sweep: &Sweep)
 }
 
 pub(crate) fn check_columns(columns: &[String], sweep: &Sweep) -> Result<(), CliError> {
-    super::with_source(sweep, |source| sweep_table(source, columns)).map(drop).map_err(CliError::Input)
+    super::with_source(sweep, |source| SweepTable::new(source, columns)).map(drop).map_err(CliError::Input)
 }
 
 /// Merges the parts in a folder, and prints their summary.

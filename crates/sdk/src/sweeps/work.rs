@@ -8,7 +8,6 @@ use crate::resources::executor::run_until;
 use crate::terminal::CliError;
 use indicatif::ProgressBar;
 use quorate_engine::collections::ChunkMap;
-use quorate_lab_core::internal::caveat_cells;
 use quorate_lab_core::sweep::{Evidence, Rows, Sweep};
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::RunFailure;
@@ -113,7 +112,7 @@ fn encode(sweep: &Sweep, part: u64, blocks: Blocks) -> Result<Vec<u8>, CliError>
         part_rows.append(rows);
         part_evidence.append(evidence);
     }
-    let caveats = caveat_cells(sweep, &part_evidence);
+    let caveats = sweep.caveat_cells(&part_evidence);
     part::encode(&sweep.manifest, sweep.quantity_columns(), part, &part_rows, &part_evidence, caveats.as_deref())
         .map_err(|error| CliError::System(format!("cannot encode part {part}: {error}")))
 }

@@ -2,7 +2,7 @@
 
 use super::keys::{describe_briefly, describe_for_legend, describe_point, key_axis};
 use super::layout::{Layout, find_key};
-use super::measure::{Read, SweepMeasure, describe_methods, from_summaries};
+use super::measure::{Read, describe_methods};
 use super::plots::{Drawing, group_by_axis};
 use super::shown::{Shown, comparison, find_expectation};
 use super::source::SweepSource;
@@ -10,7 +10,7 @@ use super::values::Values;
 use super::verdicts::describe_verdicts;
 use super::{MEASURE_DEFAULT, SweepFigureOptions};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
-use crate::sweep::{Manifest, PointSummary, PointVerdict};
+use crate::sweep::{Manifest, PointVerdict};
 use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
 use quorate_figure::Chart;
@@ -37,23 +37,19 @@ pub struct SweepChart {
     pub(super) y: Vec<Shown>,
     /// The expectations whose bounds are drawn, each with the index in `y` of a measure on the same axis.
     pub(super) bounds: Vec<(String, usize)>,
-    /// See [`SweepSource::probes`].
-    pub(crate) probes: Vec<Expectation>,
+    /// The expectations whose findings the verdicts must have, beyond those of the scenario.
+    pub probes: Vec<Expectation>,
     pub(super) fits_laws: bool,
     must_x_be_numeric: bool,
 }
 
 impl SweepChart {
-    /// Resolves `options` against the sweep's keys and metrics, and against `expectations`. `options.x` may also be a measure,
+    /// Resolves `options` against the sweep's keys, metrics and expectations. `options.x` may also be a measure,
     /// and `options.y` a list with commas. Without `options.y`, the figure shows the first rate that is expected, if any.
     ///
     /// # Errors
     /// Fails if a key, metric or expectation does not exist, or if the figure would have too many lines.
-    pub fn new(manifest: &Manifest, options: &SweepFigureOptions, expectations: &[Expectation]) -> Result<SweepChart, String> {
-        SweepChart::with_source(SweepSource::without_plans(manifest, expectations), options)
-    }
-
-    pub(crate) fn with_source(source: SweepSource<'_>, options: &SweepFigureOptions) -> Result<SweepChart, String> {
+    pub fn new(source: SweepSource<'_>, options: &SweepFigureOptions) -> Result<SweepChart, String> {
         let SweepSource { manifest, expectations, .. } = source;
         let keys = || manifest.axes.iter().map(|axis| axis.key.as_str());
         let parse_x = |text: &str| {
@@ -80,23 +76,14 @@ impl SweepChart {
             _ => None,
         };
         let bounds = y.iter().enumerate().filter_map(bound).collect();
-        Ok(SweepChart { bounds, probes, x, ..SweepChart::of(manifest.clone(), layout, y) })
+        Ok(SweepChart { bounds, probes, x, y, layout, manifest: manifest.clone(), fits_laws: false, must_x_be_numeric: false })
     }
 
-    pub(super) fn of(manifest: Manifest, layout: Layout, y: Vec<Shown>) -> SweepChart {
-        SweepChart {
-            manifest,
-            layout,
-            x: None,
-            y,
-            bounds: Vec::new(),
-            probes: Vec::new(),
-            fits_laws: false,
-            must_x_be_numeric: false,
-        }
-    }
-
-    pub(crate) fn with_fitted_laws(self, source: SweepSource<'_>) -> Result<SweepChart, String> {
+    /// Makes the chart fit a law to each line.
+    ///
+    /// # Errors
+    /// Fails unless the chart shows one count or size by the number of nodes.
+    pub fn with_fitted_laws(self, source: SweepSource<'_>) -> Result<SweepChart, String> {
         let is_parameter =
             |key: &str| (source.plan_at)(0).is_some_and(|plan| plan.parameters.iter().any(|(name, _)| name == key));
         let is_size = |key: &str| key == "nodes" || key.starts_with("parameters.") || is_parameter(key);
@@ -136,7 +123,7 @@ impl SweepChart {
                 self.bounds.push((expectation.name.clone(), index));
             }
         }
-        let mut empty = self.draw(&[], |_| Ok::<_, String>(Vec::new()))?;
+        let [mut empty, _] = self.draw::<String>(&[], &mut |_| Ok(Vec::new()))?;
         appearance.add_bounds(&mut empty)?;
         appearance.restyle(&mut empty)?;
         Ok(self)
@@ -147,21 +134,11 @@ impl SweepChart {
         &self.layout.points
     }
 
-    /// Draws the figure. `verdicts` are those on [`SweepChart::points`], or empty if they are unknown. `read` summarises a measure
-    /// at these points.
+    /// Returns the figure, and the source of its CSV. `verdicts` are those on [`SweepChart::points`], or empty if they are unknown.
     ///
     /// # Errors
     /// The first error of `read`.
-    pub fn draw<E>(
-        &self,
-        verdicts: &[PointVerdict],
-        read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
-    ) -> Result<Chart, E> {
-        self.draw_with_data(verdicts, &mut from_summaries(read)).map(|[chart, _]| chart)
-    }
-
-    /// The figure, and the source of its CSV.
-    pub(crate) fn draw_with_data<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<[Chart; 2], E> {
+    pub fn draw<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<[Chart; 2], E> {
         let values =
             Values::read(&self.manifest, &Vec::from_iter(self.y.iter().chain(&self.x)), self.points().len(), verdicts, read)?;
         Ok([false, true].map(|is_for_csv| self.draw_values(&values, verdicts, is_for_csv)))

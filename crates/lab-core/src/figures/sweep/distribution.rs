@@ -45,7 +45,6 @@ impl SweepDistribution {
     pub fn draw(&self, values: Vec<Vec<Option<f64>>>) -> Result<Chart, String> {
         let manifest = &self.measure.manifest;
         let groups: Vec<_> = self.points.iter().map(|point| describe_point(&manifest.axes, *point)).zip(values).collect();
-        DistributionFigure { metric: intern(self.measure.metric()), unit: self.measure.unit() }
-            .draw_for(&manifest.scenario, &groups)
+        DistributionFigure { metric: intern(self.measure.metric()), unit: self.measure.unit() }.draw(&manifest.scenario, &groups)
     }
 }

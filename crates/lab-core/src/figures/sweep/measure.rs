@@ -3,10 +3,10 @@
 use super::expression::{Expression, PlanAt};
 use crate::figures::labels;
 use crate::sweep::point_measures::{FAILED, PointMeasures};
-use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
+use crate::sweep::{Column, Manifest, Rows};
 use quorate_run::measure::{Estimate, Measure, Refusal, Statistics};
 use quorate_scenario::expect::{Aggregate, MetricRef, Statistic};
-use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::metrics::Unit;
 use quorate_scenario::statistics::{MeanMethod, Quantile, Support, share_interval};
 
 /// A statistic of one metric of a sweep, with what the caller needs to summarise it.
@@ -24,15 +24,6 @@ pub struct SweepMeasure {
 
 /// Estimates measures at each point that is shown, in one pass. The result has a list for each measure.
 pub(super) type Read<'r, E> = &'r mut dyn FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E>;
-
-/// Adapts the reader that released functions take. Its summaries do not say why a run has no value.
-pub(super) fn from_summaries<E>(
-    mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
-) -> impl FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E> {
-    move |measures| {
-        measures.iter().map(|measure| Ok(read(measure)?.iter().map(|point| measure.estimate(point)).collect())).collect()
-    }
-}
 
 impl PointMeasures {
     pub fn of(measures: &[&SweepMeasure], point: u64) -> PointMeasures {
@@ -141,49 +132,12 @@ impl SweepMeasure {
         self.manifest.columns.is_empty()
     }
 
-    pub fn summariser(&self) -> PointSummariser {
-        let point_summariser = PointSummariser::new(&self.manifest, 0);
-        match self.statistic {
-            Statistic::Quantile(quantile) => point_summariser.with_quantile(quantile),
-            _ => point_summariser,
-        }
-    }
-
     pub(super) fn metric(&self) -> &str {
         self.manifest.columns.first().map_or(FAILED, |column| &column.name)
     }
 
     pub(super) fn unit(&self) -> Unit {
         self.manifest.columns.first().map_or(Unit::Ratio, |column| column.unit)
-    }
-
-    fn estimate(&self, summary: &PointSummary) -> Estimate {
-        let metric = summary.metrics.first().and_then(Option::as_ref);
-        let is_signed =
-            metric.is_some_and(|metric| metric.min < 0.0) || self.parsed().is_some_and(|measure| measure.formula.is_signed());
-        let support =
-            if is_signed && self.unit() != Unit::Ratio { Support::Real } else { metrics::support(self.metric(), self.unit()) };
-        let (value, interval) = match (metric, self.statistic) {
-            _ if self.counts_failures() => return share_of_runs(summary.failed, summary.runs),
-            (None, _) => (None, None),
-            // The rows give only the value of each run, and not the statistics that such an expression combines.
-            _ if self.parsed().is_some_and(|measure| measure.aggregate == Aggregate::Combined) => (None, None),
-            (Some(metric), Statistic::Mean) => (Some(metric.mean), Some(metric.interval)),
-            (Some(metric), Statistic::Min) => (Some(metric.min), None),
-            (Some(metric), Statistic::Max) => (Some(metric.max), None),
-            (Some(metric), Statistic::StandardDeviation) => (metric.stddev, None),
-            (Some(metric), Statistic::Quantile(_)) => (Some(metric.quantiles[0].0), Some(metric.quantiles[0].1)),
-        };
-        let mean = metric.filter(|_| self.statistic == Statistic::Mean);
-        let is_constant = !self.is_named_whole && mean.is_some_and(|mean| mean.values > 1 && mean.min == mean.max);
-        let (method, count) = (mean.and_then(|mean| mean.method()), metric.map_or(0, |metric| metric.values));
-        let mut estimate = Estimate::of(
-            Statistics { value, interval, method, count, is_constant, ..Statistics::default() },
-            self.unit(),
-            support,
-        );
-        (estimate.coverage.runs, estimate.coverage.undefined) = (summary.runs, summary.runs - count);
-        estimate
     }
 
     pub(super) fn statistic_name(&self) -> String {

@@ -24,7 +24,7 @@ pub struct SweepSource<'a> {
 }
 
 impl<'a> SweepSource<'a> {
-    pub(super) fn without_plans(manifest: &'a Manifest, expectations: &'a [Expectation]) -> SweepSource<'a> {
+    pub fn without_plans(manifest: &'a Manifest, expectations: &'a [Expectation]) -> SweepSource<'a> {
         SweepSource { manifest, expectations, plan_at: &|_| None }
     }
 

@@ -1,12 +1,12 @@
 //! Chooses the columns of a sweep's table, and reads their values at each point.
 
-use super::measure::{Read, SweepMeasure, from_summaries};
+use super::measure::{Read, SweepMeasure};
 use super::point_table::{Column, PointTable};
 use super::shown::{Shown, comparison};
 use super::source::SweepSource;
 use super::unlike;
 use super::values::Values;
-use crate::sweep::{Manifest, PointSummary, PointVerdict};
+use crate::sweep::{Manifest, PointVerdict};
 use quorate_engine::collections::CompactSort;
 use quorate_run::measure::Estimate;
 use quorate_scenario::expect::Expectation;
@@ -32,8 +32,8 @@ pub struct SweepTable {
     /// Empty if the results decide.
     chosen: Vec<Shown>,
     expectations: Vec<Expectation>,
-    /// See [`SweepSource::probes`].
-    pub(crate) probes: Vec<Expectation>,
+    /// The expectations whose findings the verdicts must have, beyond those of the scenario.
+    pub probes: Vec<Expectation>,
     /// What to say beside a cost.
     unlike_notes: Vec<String>,
     compares_protocols: bool,
@@ -45,11 +45,7 @@ impl SweepTable {
     ///
     /// # Errors
     /// Fails if a metric or expectation does not exist.
-    pub fn new(manifest: &Manifest, columns: &[String], expectations: &[Expectation]) -> Result<SweepTable, String> {
-        SweepTable::with_source(SweepSource::without_plans(manifest, expectations), columns)
-    }
-
-    pub(crate) fn with_source(source: SweepSource<'_>, columns: &[String]) -> Result<SweepTable, String> {
+    pub fn new(source: SweepSource<'_>, columns: &[String]) -> Result<SweepTable, String> {
         let lists = columns.iter().map(|text| source.parse_list("--columns", text));
         let chosen = lists.collect::<Result<Vec<_>, String>>()?.concat();
         let probes = source.probes(chosen.iter());
@@ -70,20 +66,11 @@ impl SweepTable {
         })
     }
 
-    /// Formats the table, which needs the package `booktabs`. `verdicts` are those on all points, or empty if they are unknown.
-    /// `read` summarises a measure at all points.
+    /// `verdicts` are those on all points, or empty if they are unknown.
     ///
     /// # Errors
     /// The first error of `read`.
-    pub fn to_latex<E>(
-        &self,
-        verdicts: &[PointVerdict],
-        read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
-    ) -> Result<String, E> {
-        self.measure(verdicts, &mut from_summaries(read)).map(|table| table.to_latex())
-    }
-
-    pub(crate) fn measure<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<PointTable, E> {
+    pub fn measure<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<PointTable, E> {
         let (manifest, is_default) = (self.manifest.clone(), self.chosen.is_empty());
         let mut candidates = if is_default { self.default_measures(read)? } else { self.chosen.clone() };
         let leading_count = candidates.len();

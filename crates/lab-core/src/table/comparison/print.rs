@@ -25,7 +25,7 @@ impl ComparisonReport {
             text += &paragraph(&format!("  {:width$}  ", claim.outcome.name()), &claim_text(claim));
         }
         text.push('\n');
-        text.extend(report.answer.iter().map(|answer| paragraph("Answer: ", answer) + "\n"));
+        text.extend(report.answer().iter().map(|answer| paragraph("Answer: ", answer) + "\n"));
         text.extend(notes(report).iter().map(|note| paragraph("", note)));
         text + &paragraph("", &self.describe_runs(report))
     }
@@ -74,7 +74,7 @@ impl ComparisonReport {
         for claim in &self.claims {
             text += &format!("- Common claim, **{}**: {}\n", claim.outcome.name(), markdown(&claim_text(claim)));
         }
-        for note in report.answer.iter().cloned().chain(notes(report)).chain([self.describe_runs(report)]) {
+        for note in report.answer().into_iter().chain(notes(report)).chain([self.describe_runs(report)]) {
             text += &format!("- {}\n", markdown(&note.split_whitespace().collect::<Vec<_>>().join(" ")));
         }
         text

@@ -10,7 +10,7 @@ use super::probe::Probe;
 use super::{Comparison, QuantityColumn, QuantityKind};
 use crate::table::plan::Margin;
 use crate::table::report::provenance_cell;
-use crate::table::{Cell, CellVerdict, RowReport, TablePlan, TableReport};
+use crate::table::{Basis, Cell, CellVerdict, RowReport, TablePlan, TableReport};
 use quorate_engine::collections::ChunkMap;
 use quorate_run::measure::RunRow;
 use quorate_scenario::expect::RunResults;
@@ -74,6 +74,7 @@ impl Comparison {
         let claims = self.judge_claims(&mut cells);
         let row_report = |&row: &usize| RowReport {
             growth: None,
+            claimed_basis: Basis::CommonClaim,
             name: self.mechanisms[row].name().to_string(),
             measure: self.mechanisms[row].protocol.clone(),
             note: None,

@@ -1,7 +1,7 @@
 //! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
-use crate::table::{Cell, LabelledReport};
+use crate::table::{Cell, TableReport};
 use quorate_run::measure::Estimate;
 use quorate_run::report::grid::{Grid, finite_cell};
 use quorate_scenario::metrics::unit_name;
@@ -9,16 +9,18 @@ use quorate_scenario::metrics::unit_name;
 const HEADER: &str =
     "table,row,column,claimed,closed_form,measured,low,high,unit,tolerance,verdict,seeds,first_seed,digest,note,basis";
 
-impl LabelledReport<'_> {
+impl TableReport {
+    /// RFC 4180, but with `\n` as line ending.
     pub fn to_csv(&self) -> String {
         let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats"]));
-        for row in &self.data.rows {
-            for (index, (column, cell)) in self.named_cells(row).enumerate() {
+        for row in &self.to_data().rows {
+            for (column, cell) in self.named_cells(row) {
                 let names = [&*self.name, &row.name, column].map(String::from);
-                let (basis, estimate) = (self.cell_basis(row, cell).name().to_string(), self.estimate(row, index));
+                let basis = row.basis_of(cell).name().to_string();
+                let estimate = cell.estimate.as_ref();
                 let gaps = estimate.map(Estimate::csv_fields).unwrap_or_default();
                 let caveats = estimate.map(|estimate| estimate.notes().join("; ")).unwrap_or_default();
-                grid.add_row(names.into_iter().chain(cell_fields(cell, estimate)).chain([basis]).chain(gaps).chain([caveats]));
+                grid.add_row(names.into_iter().chain(cell_fields(cell)).chain([basis]).chain(gaps).chain([caveats]));
             }
         }
         grid.to_csv()
@@ -26,8 +28,8 @@ impl LabelledReport<'_> {
 }
 
 /// The fields of a cell after the names of its table, row and column.
-fn cell_fields(cell: &Cell, estimate: Option<&Estimate>) -> [String; 12] {
-    let infinite = estimate.filter(|estimate| estimate.reading().is_never()).map(Estimate::csv_value);
+fn cell_fields(cell: &Cell) -> [String; 12] {
+    let infinite = cell.estimate.as_ref().filter(|estimate| estimate.reading().is_never()).map(Estimate::csv_value);
     let provenance = cell.provenance.as_ref();
     [
         finite_cell(cell.claimed.as_ref().map(|(value, _)| *value)),

@@ -1,7 +1,7 @@
 //! Formats each row's claimed order of growth, such as O(n log n), beside the order fitted to its measurements.
 
 use super::verdict_name;
-use crate::table::{GrowthFit, LabelledReport};
+use crate::table::{GrowthFit, TableReport};
 use quorate_run::report::text::layout::paragraph;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::numbers::format_interval;
@@ -9,7 +9,7 @@ use quorate_scenario::numbers::format_interval;
 /// Leaves room for the values on an 80-character line. A longer name goes on a line of its own.
 const NAME_WIDTH: usize = 27;
 
-impl LabelledReport<'_> {
+impl TableReport {
     /// Formats one line per fit, followed by an empty line. Returns an empty string if no row claims an order of growth.
     pub(super) fn format_growth(&self) -> String {
         let mut text = String::new();

@@ -1,13 +1,14 @@
 //! Formats a table's report as HTML: one `<tr>` per cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, museum, verdict_name};
-use crate::table::LabelledReport;
+use crate::table::TableReport;
 use quorate_run::report::html::escape_markup;
 
-impl LabelledReport<'_> {
-    pub fn to_html(&self) -> String {
+impl TableReport {
+    /// In a comparison, `link` gives the id of the element to which the cell of a row and a column leads.
+    pub fn to_html(&self, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
         if let Some(comparison) = &self.comparison {
-            return comparison.to_html(self, &mut |_, _| None);
+            return comparison.to_html(self, link);
         }
         let mut text = format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\
@@ -16,7 +17,7 @@ impl LabelledReport<'_> {
         );
         for row in &self.rows {
             text += "<tbody>";
-            let title = if self.is_museum { row.name.clone() } else { self.row_title(row) };
+            let title = if self.is_museum { row.name.clone() } else { row.title() };
             let (name, span) = (escape_markup(&title), self.named_cells(row).count());
             for (index, (column, cell)) in self.named_cells(row).enumerate() {
                 let name =

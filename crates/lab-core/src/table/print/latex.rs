@@ -1,12 +1,13 @@
 //! Formats a table's report as LaTeX: a line for each cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, DisplayUnit, text, verdict_name};
-use crate::table::{Cell, GrowthFit, GrowthOrder, LabelledReport, RowReport};
+use crate::table::{Cell, GrowthFit, GrowthOrder, RowReport, TableReport};
 use quorate_run::report::grid::Grid;
 use quorate_run::report::latex::{Column, Document, Tabular, Text};
 use quorate_scenario::numbers::count_with_noun;
 
-impl LabelledReport<'_> {
+impl TableReport {
+    /// The report as floats, which need the package `booktabs`.
     pub fn to_latex(&self) -> String {
         let (tabulars, mut notes) = match &self.comparison {
             Some(comparison) => (comparison.tabulars(self), comparison.latex_notes(self)),
@@ -21,10 +22,10 @@ impl LabelledReport<'_> {
         let (mut lines, mut headings): (Vec<(String, &RowReport, &Cell)>, _) = (Vec::new(), Vec::new());
         let has_one_column = self.columns.len() == 1;
         for row in &self.rows {
-            headings.extend((!has_one_column).then(|| (lines.len(), self.row_title(row))));
+            headings.extend((!has_one_column).then(|| (lines.len(), row.title())));
             let first = lines.len();
             for (column, cell) in self.columns.iter().zip(&row.cells).filter(|(_, cell)| **cell != Cell::default()) {
-                lines.push((if has_one_column { self.row_title(row) } else { column.clone() }, row, cell));
+                lines.push((if has_one_column { row.title() } else { column.clone() }, row, cell));
             }
             headings.retain(|(start, _)| *start < first || lines.len() > first);
         }
@@ -70,7 +71,7 @@ impl LabelledReport<'_> {
         Tabular { title: None, columns: (0..headings.len()).map(column).collect(), key_count: 1, headings: Vec::new() }
     }
 
-    /// Like [`LabelledReport::notes`], but a note that several cells of a row share appears once.
+    /// Like [`TableReport::notes`], but a note that several cells of a row share appears once.
     fn grouped_notes(&self) -> Vec<String> {
         let mut notes: Vec<String> = self.note.iter().cloned().collect();
         for row in &self.rows {
@@ -79,7 +80,7 @@ impl LabelledReport<'_> {
             notes.extend(
                 text::notes(self, row)
                     .into_iter()
-                    .map(|(columns, note)| format!("{}{}, {columns}: {note}", self.mark_before(row, &note), row.name)),
+                    .map(|(columns, note)| format!("{}{}, {columns}: {note}", row.mark_before(&note), row.name)),
             );
         }
         notes

@@ -1,12 +1,12 @@
 //! Formats a table's report as Markdown: one line per cell, followed by the notes.
 
 use super::{CellText, verdict_name};
-use crate::table::LabelledReport;
+use crate::table::TableReport;
 use quorate_run::measure::MARK;
 use quorate_run::report::grid::Grid;
 use quorate_scenario::escape;
 
-impl LabelledReport<'_> {
+impl TableReport {
     pub fn to_markdown(&self) -> String {
         if let Some(comparison) = &self.comparison {
             return comparison.to_markdown(self);
@@ -21,7 +21,7 @@ impl LabelledReport<'_> {
         for row in &self.rows {
             for (column, cell) in self.named_cells(row) {
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
-                let basis = self.cell_basis(row, cell).label();
+                let basis = row.basis_of(cell).label();
                 grid.add_row([&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell), basis]);
             }
         }
@@ -44,9 +44,7 @@ impl LabelledReport<'_> {
         for row in &self.rows {
             notes.extend(row.note.iter().map(|note| format!("{}: {note}", row.name)));
             for (column, cell) in self.named_cells(row) {
-                notes.extend(
-                    cell.notes.iter().map(|note| format!("{}{}, {column}: {note}", self.mark_before(row, note), row.name)),
-                );
+                notes.extend(cell.notes.iter().map(|note| format!("{}{}, {column}: {note}", row.mark_before(note), row.name)));
             }
         }
         notes

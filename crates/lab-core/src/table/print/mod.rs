@@ -9,42 +9,12 @@ mod markdown;
 mod museum;
 mod text;
 
-use super::{Cell, LabelledReport, TableReport};
+use super::Cell;
 use quorate_run::measure::Estimate;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_interval, time_unit};
 use quorate_scenario::statistics::Interval;
 use quorate_scenario::units;
-
-/// A report does not know the `basis` of single rows, so these formats call all its claimed values published or claimed.
-impl TableReport {
-    pub fn to_text(&self) -> String {
-        LabelledReport::from(self).to_text()
-    }
-
-    pub fn to_markdown(&self) -> String {
-        LabelledReport::from(self).to_markdown()
-    }
-
-    pub fn to_html(&self) -> String {
-        LabelledReport::from(self).to_html()
-    }
-
-    /// The report as floats for LaTeX, which need the package `booktabs`.
-    pub fn to_latex(&self) -> String {
-        LabelledReport::from(self).to_latex()
-    }
-
-    /// The report as CSV (RFC 4180, but with `\n` as line ending).
-    pub fn to_csv(&self) -> String {
-        LabelledReport::from(self).to_csv()
-    }
-
-    /// Values are in the unit of their metric; missing ones are null.
-    pub fn to_json(&self) -> serde_json::Value {
-        LabelledReport::from(self).to_json()
-    }
-}
 
 /// The values of a cell as text, in the same unit as the claimed value.
 pub(super) struct CellText {
@@ -67,7 +37,7 @@ impl CellText {
             claimed: cell.claimed.as_ref().map(|(_, shown)| shown.clone()).unwrap_or_default(),
             closed_form: format(cell.closed_form),
             measured: cell.word.clone().unwrap_or_else(|| format(cell.measured))
-                + if cell.is_overloaded() { " (overloaded)" } else { "" },
+                + if cell.is_overloaded { " (overloaded)" } else { "" },
             interval: cell.interval.map(|interval| unit.format_interval(interval)).unwrap_or_default(),
         }
     }

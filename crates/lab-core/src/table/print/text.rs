@@ -2,13 +2,13 @@
 
 use super::{CellText, verdict_name};
 use crate::table::report::RowReport;
-use crate::table::{Cell, CellVerdict, LabelledReport};
+use crate::table::{Cell, CellVerdict, TableReport};
 use quorate_engine::groups::group_in_order;
 use quorate_run::report::text::layout::{WIDTH, paragraph};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::numbers::{count_with_noun, format_count};
 
-impl LabelledReport<'_> {
+impl TableReport {
     pub fn to_text(&self) -> String {
         if let Some(comparison) = &self.comparison {
             return comparison.to_text(self);
@@ -32,14 +32,14 @@ impl LabelledReport<'_> {
 
     /// The question with its answer, followed by an empty line. Empty if there is no answer.
     fn format_answer(&self) -> String {
-        let Some(answer) = &self.answer else { return String::new() };
+        let Some(answer) = &self.answer() else { return String::new() };
         let question = self.question.as_ref().map_or_else(String::new, |question| paragraph("", question));
         format!("{question}{}\n", paragraph("Answer: ", answer))
     }
 
     /// Formats a row: its name, its measure, a line for each cell, and the notes.
     fn format_row(&self, row: &RowReport) -> String {
-        let mut text = paragraph("", &self.row_title(row));
+        let mut text = paragraph("", &row.title());
         let seeds = join_distinct(row, |cell| cell.provenance.as_ref().map(|runs| count_with_noun(runs.seeds.into(), "seed")));
         let tolerance = join_distinct(row, |cell| cell.tolerance.clone().filter(|tolerance| tolerance != "exact"));
         let has_exact_cells = row.cells.iter().any(|cell| cell.tolerance.as_deref() == Some("exact"));
@@ -52,7 +52,7 @@ impl LabelledReport<'_> {
         text += &paragraph("  ", &details.collect::<Vec<_>>().join(", "));
         text += &format_cells(self, row);
         for (columns, note) in notes(self, row) {
-            text += &paragraph(&format!("  {}{columns}: ", self.mark_before(row, &note)), &note);
+            text += &paragraph(&format!("  {}{columns}: ", row.mark_before(&note)), &note);
         }
         text += &row.note.as_ref().map_or_else(String::new, |note| paragraph("  Note: ", note));
         text
@@ -86,9 +86,8 @@ fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> St
 }
 
 /// Formats one line per cell of the row, omitting fields that are empty in all cells.
-fn format_cells(table: &LabelledReport<'_>, row: &RowReport) -> String {
-    let mut lines =
-        vec![["", table.row_basis(row).heading(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
+fn format_cells(table: &TableReport, row: &RowReport) -> String {
+    let mut lines = vec![["", row.basis().heading(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
     let is_left_out = |cell: &Cell| *cell == Cell::default();
     for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| !is_left_out(cell)) {
         let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
@@ -120,7 +119,7 @@ fn format_cells(table: &LabelledReport<'_>, row: &RowReport) -> String {
 }
 
 /// The distinct notes of a row's cells, each with the columns that it applies to.
-pub(super) fn notes(table: &LabelledReport<'_>, row: &RowReport) -> Vec<(String, String)> {
+pub(super) fn notes(table: &TableReport, row: &RowReport) -> Vec<(String, String)> {
     let cells = table.columns.iter().zip(&row.cells);
     let columns_by_note =
         group_in_order(cells.flat_map(|(column, cell)| cell.notes.iter().map(move |note| (note, column.as_str()))));

@@ -5,7 +5,7 @@ mod monitoring;
 mod single_run;
 
 use crate::measure::{Estimate, RunRow};
-use crate::run::{CheckSummary, MultiRunReport, OperationLatencies, Overloaded, RunSummary, SeedResult};
+use crate::run::{CheckSummary, OperationLatencies, Overloaded, RunSummary};
 use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied};
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::plan::Plan;
@@ -16,12 +16,6 @@ use std::sync::Arc;
 pub use quorate_scenario::numbers::{interval_json, number_json};
 
 pub const SCHEMA: u32 = 1;
-
-impl SeedResult {
-    pub fn to_json(&self, plan: &Plan) -> Value {
-        self.clone().into_row().to_json(plan)
-    }
-}
 
 impl RunRow {
     pub fn to_json(&self, plan: &Plan) -> Value {
@@ -39,26 +33,6 @@ impl RunRow {
 }
 
 impl RunSummary<'_> {
-    pub fn to_json(&self) -> Value {
-        let mut report = self.report.to_json();
-        self.marks.add_to_json(&mut report);
-        report["diagnoses"] = self.diagnoses.to_json();
-        for (index, estimate) in self.estimates.iter().enumerate() {
-            report["expectations"][index]["estimate"] = estimate.as_ref().map(Estimate::to_json).into();
-        }
-        let estimates = self.distributions.iter().map(|distribution| (distribution.name.clone(), distribution.to_json()));
-        report["estimates"] = estimates.collect::<Map<_, _>>().into();
-        for distribution in self.distributions.iter().filter(|distribution| distribution.mean.coverage.never > 0) {
-            if let Some(summary) = report["metrics"].get_mut(&distribution.name).and_then(Value::as_object_mut) {
-                summary.extend(into_map(distribution.to_summary_json()));
-            }
-        }
-        report["caveats"] = self.caveats.to_json();
-        report
-    }
-}
-
-impl MultiRunReport<'_> {
     pub fn to_json(&self) -> Value {
         let plan = self.plan;
         let multi_run_fields = |result: &ExpectationVerdict| {
@@ -89,7 +63,7 @@ impl MultiRunReport<'_> {
             "judged_checks": self.judged_check_count(),
             "metrics": metrics,
             "operations": self.operations.as_ref().map(pooled_latencies_json),
-            "window": self.window_latencies().as_ref().map(pooled_latencies_json),
+            "window": self.window_latencies.as_ref().map(pooled_latencies_json),
             "overloaded": self.overloaded().is_some_and(Overloaded::is_typical),
         });
         NotApplied::add_to_json(&plan.not_applied(), &mut report);
@@ -100,7 +74,24 @@ impl MultiRunReport<'_> {
         self.part_tables().add_to_json(&mut report);
         report["workload"] = crate::report::workload::workload_json(plan).into();
         crate::report::data_files::add_to_json(plan, &mut report);
+        self.add_notes_to_json(&mut report);
         report
+    }
+
+    fn add_notes_to_json(&self, report: &mut Value) {
+        self.marks.add_to_json(report);
+        report["diagnoses"] = self.diagnoses.to_json();
+        for (index, estimate) in self.estimates.iter().enumerate() {
+            report["expectations"][index]["estimate"] = estimate.as_ref().map(Estimate::to_json).into();
+        }
+        let estimates = self.distributions.iter().map(|distribution| (distribution.name.clone(), distribution.to_json()));
+        report["estimates"] = estimates.collect::<Map<_, _>>().into();
+        for distribution in self.distributions.iter().filter(|distribution| distribution.mean.coverage.never > 0) {
+            if let Some(summary) = report["metrics"].get_mut(&distribution.name).and_then(Value::as_object_mut) {
+                summary.extend(into_map(distribution.to_summary_json()));
+            }
+        }
+        report["caveats"] = self.caveats.to_json();
     }
 }
 
@@ -163,7 +154,7 @@ fn summary_json(summary: &Summary) -> Value {
         "min": number_json(summary.min),
         "max": number_json(summary.max),
         "ci95": interval_json(summary.ci95),
-        "ci95_method": summary.method().map(quorate_scenario::statistics::MeanMethod::name),
+        "ci95_method": summary.method.map(quorate_scenario::statistics::MeanMethod::name),
         "doubtful_below": summary.runs_needed,
     })
 }

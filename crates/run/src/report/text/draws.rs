@@ -1,7 +1,7 @@
 //! Describes the values that seeds have drawn.
 
 use crate::report::section::{Part, Section};
-use crate::run::plan_runs::RunSummary;
+use crate::run::RunSummary;
 use quorate_scenario::draw::{DrawnValue, assignment, comparison, format_value, short_key};
 use quorate_scenario::numbers::{count_with_noun, format_count};
 use quorate_scenario::plan::Plan;

@@ -2,7 +2,7 @@
 
 use super::availability::SHADES;
 use crate::report::section::{Part, Section};
-use crate::run::MultiRunReport;
+use crate::run::RunSummary;
 use quorate_engine::time::format_duration;
 use quorate_scenario::monitoring::{AlertHistory, Dashboard, SampledRun, Signal};
 use quorate_scenario::numbers::{count_with_noun, format_nanos, format_number, format_seconds};
@@ -44,7 +44,7 @@ fn describe(history: &AlertHistory) -> String {
     parts.join(", ")
 }
 
-impl MultiRunReport<'_> {
+impl RunSummary<'_> {
     pub(super) fn alert_facts(&self) -> Vec<(&'static str, String)> {
         let rules = self.plan.monitoring().into_iter().flat_map(|monitoring| &monitoring.alerts);
         to_facts(rules.map(|rule| format!("{}: {}", rule.name, self.describe_alert(&rule.name))).collect())

@@ -9,7 +9,7 @@ use super::{
 use crate::measure::{Concern, Distribution, MARK};
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary};
+use crate::run::{CheckSummary, RunSummary};
 use quorate_engine::collections::CompactSort;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
@@ -18,26 +18,9 @@ use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::numbers::{self, count_with_noun, format_count};
 use quorate_scenario::statistics::{Interval, MeanMethod, Summary};
 
-impl MultiRunReport<'_> {
-    /// Renders the full report. `replay_command` returns the command line that replays a given seed.
-    pub fn to_text(&self, style: Style, replay_command: impl Fn(u64) -> String) -> String {
-        self.to_text_with_marks(style, &MarkTally::default(), replay_command)
-    }
-
-    /// Like [`MultiRunReport::to_text`], with a section on the marks of the runs.
-    pub fn to_text_with_marks(&self, style: Style, marks: &MarkTally, replay_command: impl Fn(u64) -> String) -> String {
-        RunSummary { marks: marks.clone(), ..RunSummary::without_notes(self.clone()) }.full_text(style, &replay_command)
-    }
-
-    /// Builds the "Metrics" section: statistics of each metric across runs, and the pooled operation latencies.
-    pub fn metrics(&self) -> Section {
-        RunSummary::without_notes(self.clone()).metrics()
-    }
-}
-
 impl RunSummary<'_> {
-    /// Like [`MultiRunReport::to_text`].
-    pub fn full_text(&self, style: Style, replay_command: &dyn Fn(u64) -> String) -> String {
+    /// Renders the full report. `replay_command` returns the command line that replays a given seed.
+    pub fn to_text(&self, style: Style, replay_command: &dyn Fn(u64) -> String) -> String {
         let mut text = headline(style, self.verdict, &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
         text.extend(self.caveats.lines().iter().map(|line| paragraph(&format!("  {MARK} "), line)));
@@ -105,7 +88,7 @@ impl RunSummary<'_> {
         });
         let checks = self.checks.iter().map(|check| {
             if check.not_judged == self.seeds {
-                unjudged_line(&check.unjudged_finding(), &check.evidence)
+                unjudged_line(&check.unjudged, &check.evidence)
             } else {
                 verdict_line(style, check.standing, check.name, &self.describe_check(check))
             }
@@ -139,7 +122,7 @@ impl RunSummary<'_> {
         }
     }
 
-    /// Like [`MultiRunReport::metrics`].
+    /// Builds the "Metrics" section: statistics of each metric across runs, and the pooled operation latencies.
     pub fn metrics(&self) -> Section {
         let mut rows = vec![["", "mean", "95 % of mean", "p50", "p90", "p99"].map(String::from).to_vec()];
         let mut missing_notes = Vec::new();
@@ -203,7 +186,7 @@ const INTERVAL_MARKERS: [(&str, &str); 4] = [
 fn metric_row(name: &str, summary: &Summary, unit: Unit, mark: &str) -> Vec<String> {
     let [mean, p50, p90, p99] =
         [summary.mean, summary.p50, summary.p90, summary.p99].map(|value| numbers::format_value(value, unit));
-    vec![name.to_string(), mean + mark, margin_text(summary.mean, summary.ci95, summary.method(), unit), p50, p90, p99]
+    vec![name.to_string(), mean + mark, margin_text(summary.mean, summary.ci95, summary.method, unit), p50, p90, p99]
 }
 
 fn qualified_row(Distribution { name, mean, ranks: [_, p50, p90, p99, _] }: &Distribution) -> Vec<String> {

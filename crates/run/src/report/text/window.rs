@@ -1,6 +1,6 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
-use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
+use crate::run::{OperationLatencies, OverloadSign, RunReport, RunSummary, Unanswered, WindowedRun, busiest_queue};
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::network::inbound::InboundQueue;
 use quorate_scenario::expect::RunResults;
@@ -38,7 +38,7 @@ impl RunReport<'_> {
     }
 }
 
-impl MultiRunReport<'_> {
+impl RunSummary<'_> {
     pub(super) fn window_facts(&self) -> Vec<(&'static str, String)> {
         let mean = |name: &str| self.summary_of(name).map(|summary| summary.mean);
         let overload =
@@ -50,7 +50,7 @@ impl MultiRunReport<'_> {
             return vec![("Window", EMPTY_WINDOW.to_string())];
         }
         let mut text = format!("on average {}", describe_load(mean, Default::default()));
-        text.extend(self.window_latencies().map(|latencies| format!("; latency {}", describe_pooled(&latencies))));
+        text.extend(self.window_latencies.as_ref().map(|latencies| format!("; latency {}", describe_pooled(latencies))));
         text += &describe_unanswered(mean("ops.unanswered"), self.unanswered_in(LatencyScope::Window));
         overload.into_iter().chain([("Window", text)]).collect()
     }

@@ -12,7 +12,7 @@ const STRICT: &str = "strict";
 
 /// Whether a key takes the path of a file or, instead, its rows.
 pub(crate) fn holds_rows(key: &Key) -> bool {
-    [types::TRACE.text, types::OUTAGES.text, types::TRACE_ROWS.text].contains(&key.takes)
+    [types::TRACE.text, types::OUTAGES.text, types::TRACE_ROWS.text].contains(&key.takes.text)
 }
 
 /// Whether the text is the content of a file, and no path.

@@ -28,7 +28,6 @@ use std::sync::Arc;
 pub(super) use unused::warn_of_unused_data;
 
 /// Maximum size of the file of a trace: 1 GiB.
-#[doc(hidden)]
 pub const TRACE_BYTES_MAX: usize = 1 << 30;
 
 /// Times that begin below this count from the start of the recording. Later ones are those of a clock.
@@ -49,7 +48,7 @@ pub(crate) const OPERATION_WORDS: [(RecordedOperation, &[&str]); 3] = [
 
 /// Whether a key with this type holds a trace: the path of its file, or its rows.
 pub(crate) fn is_trace_key(key: &super::schema::Key) -> bool {
-    [types::TRACE.text, types::TRACE_ROWS.text].contains(&key.takes)
+    [types::TRACE.text, types::TRACE_ROWS.text].contains(&key.takes.text)
 }
 
 /// Whether `workload.trace` is an editing session, which is JSON. A file that cannot be read counts as one.

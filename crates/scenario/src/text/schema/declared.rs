@@ -41,9 +41,14 @@ impl<V> Declared<V> {
         Declared { hides_default: true, ..self }
     }
 
-    /// Gives the key another default in schema 2. List the result in `IMPROVED_KEYS`.
-    pub(super) const fn in_schema_2(&self, new: &'static str, table: &'static [&'static str]) -> ImprovedKey {
+    /// Gives the key another default in schema 2. List the key in `IMPROVED_KEYS`.
+    pub(super) const fn in_schema_2(self, new: &'static str) -> Declared<V> {
+        Declared { key: Key { default_in_schema_2: Some(new), ..self.key }, ..self }
+    }
+
+    pub(super) const fn improved_in(&self, table: &'static [&'static str]) -> ImprovedKey {
         let old = self.default.expect("only a key with a default can get another");
+        let new = self.key.default_in_schema_2.expect("the key has another default in schema 2");
         ImprovedKey { key: self.key, table, old, new, hides_old: self.hides_default }
     }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 pub(crate) const IMPROVED_KEYS: &[ImprovedKey] =
     &[workload::RETRIED_REFUSALS, latency::HALVED_ROUND_TRIPS, workload::GUESSED_COLUMNS, workload::FRESH_ADDITIONS];
 
-/// Built by `Declared::in_schema_2`. The defaults are as a scenario would write them.
+/// Built by `Declared::improved_in`. The defaults are as a scenario would write them.
 pub(crate) struct ImprovedKey {
     pub(crate) key: Key,
     /// The path of the key's table, without the indices of lists.
@@ -19,7 +19,7 @@ pub(crate) struct ImprovedKey {
 
 /// The default that replaces the one in the key's help.
 pub fn improved_default(key: &Key, schema: Schema) -> Option<&'static str> {
-    key.improved().filter(|_| schema == Schema::Two).map(|improved| improved.new)
+    key.default_in_schema_2.filter(|_| schema == Schema::Two)
 }
 
 /// Applies `hiding_default` to a resolved scenario. The writers of these keys cannot, because they do not know the schema.

@@ -52,8 +52,8 @@ const EMPIRICAL: &[Key] = &[
 ];
 pub(crate) const ROUND_TRIP: Declared<Option<bool>> =
     defaulted!("round-trip", codec(types::FLAG_OR_AUTO, parse_round_trip, |flag| flag.map_or("auto".into(), Into::into)), false,
-        "Whether the file has round trips, which are halved. \"auto\": in [network], if the header says so. The output of ping is \"auto\" unless this key is set.");
-pub(super) const HALVED_ROUND_TRIPS: ImprovedKey = ROUND_TRIP.in_schema_2("\"auto\"", &["network", "latency", "empirical"]);
+        "Whether the file has round trips, which are halved. \"auto\": in [network], if the header says so. The output of ping is \"auto\" unless this key is set.").in_schema_2("\"auto\"");
+pub(super) const HALVED_ROUND_TRIPS: ImprovedKey = ROUND_TRIP.improved_in(&["network", "latency", "empirical"]);
 static SHIFTED: [Key; 2] = [key("by", types::DURATION, "The constant to add.").required(), nested_latency()];
 static TRUNCATED: [Key; 3] = [
     key("low", types::DURATION, "Lower bound. Default: none."),

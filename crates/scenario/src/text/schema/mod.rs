@@ -59,10 +59,11 @@ pub struct Key {
     pub required: bool,
     /// The structure of the key's value.
     pub shape: ValueShape,
-    /// Describes the accepted values, in words or by example.
-    pub takes: &'static str,
+    pub takes: types::Type,
     /// The help text. Ends with ` Default: …` if the key has a default.
     pub doc: &'static str,
+    /// Replaces the default in `doc`, as a scenario would write it.
+    pub default_in_schema_2: Option<&'static str>,
 }
 
 /// The shape of the value under a key.
@@ -90,7 +91,7 @@ pub enum ValueShape {
 
 /// Declares an optional key with a plain value. The builder methods of [`Key`] make the key required or change its shape.
 pub(super) const fn key(name: &'static str, takes: types::Type, doc: &'static str) -> Key {
-    Key { name, required: false, shape: ValueShape::Value, takes: takes.text, doc }
+    Key { name, required: false, shape: ValueShape::Value, takes, doc, default_in_schema_2: None }
 }
 
 impl Key {
@@ -130,7 +131,8 @@ pub fn needs_percent_sign(path: &str) -> bool {
         None | Some(Key { shape: ValueShape::Protocol, .. }) => path.contains("percent"),
         Some(Key { name: "parameters", .. }) => false,
         Some(key) => {
-            key.name == "ppm" || [types::PROBABILITY, types::NUMBER, types::FACTOR].iter().all(|number| number.text != key.takes)
+            key.name == "ppm"
+                || [types::PROBABILITY, types::NUMBER, types::FACTOR].iter().all(|number| number.text != key.takes.text)
         }
     }
 }

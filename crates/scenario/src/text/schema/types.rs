@@ -1,6 +1,5 @@
 //! Declares the types of keys. A type gives a key its help text, its JSON Schema and its examples.
-//!
-//! A type has to be listed here, unless it is a [`table`].
+
 
 use super::codecs::{Codec, codec, keyword_for};
 use ValueType::{Any, Duration, Flag, Integer, List, Number, NumberOrDuration, OneOf, Pair, Text};
@@ -96,7 +95,6 @@ macro_rules! choices {
             const KEYWORDS: &[(&str, $enum)] = &[$(($word, $enum::$variant)),+];
             codec(words![$($word),+], |value| value.choice(KEYWORDS), |value| keyword_for(KEYWORDS, *value).into())
         };)+
-        pub(crate) const CHOICES: &[Type] = &[$($name.takes),+];
     };
 }
 
@@ -277,9 +275,8 @@ mod tests {
 
     #[test]
     fn a_text_identifies_its_type() {
-        let all = [ALL, CHOICES].concat();
-        for (index, listed) in all.iter().enumerate() {
-            assert!(all[..index].iter().all(|earlier| earlier.text != listed.text), "two types have the text {}", listed.text);
+        for (index, listed) in ALL.iter().enumerate() {
+            assert!(ALL[..index].iter().all(|earlier| earlier.text != listed.text), "two types have the text {}", listed.text);
         }
     }
 

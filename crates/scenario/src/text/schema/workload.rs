@@ -36,8 +36,8 @@ pub(crate) const WORKLOAD: Section<(), Settings> = section![
 ];
 
 pub(crate) const FRESH_ELEMENTS: Declared<bool> = defaulted!("fresh-elements", FLAG, false,
-    "For a set: whether operations without `key` or `keys` add a fresh element each time, and read and remove those. Otherwise all use the element 0.");
-pub(super) const FRESH_ADDITIONS: ImprovedKey = FRESH_ELEMENTS.in_schema_2("true", &["workload"]);
+    "For a set: whether operations without `key` or `keys` add a fresh element each time, and read and remove those. Otherwise all use the element 0.").in_schema_2("true");
+pub(super) const FRESH_ADDITIONS: ImprovedKey = FRESH_ELEMENTS.improved_in(&["workload"]);
 
 const UPDATES: &[Key] = &[
     AT, FROM, COUNT, EVERY,
@@ -203,8 +203,8 @@ const TRACE: &[Key] = &[
     key("digest", types::TEXT, "Digest that the rows must have. quorate writes it where it refers to the file of a long trace."),
 ];
 pub(crate) const GUESS: Declared<bool> = defaulted!("guess", FLAG, false,
-    "Whether headers such as op_name and block_id choose columns, and numbers such as 45355.4166782407 are a spreadsheet's dates. Unless this key is set, a trace without a usual name for its times is guessed.");
-pub(super) const GUESSED_COLUMNS: ImprovedKey = GUESS.in_schema_2("true", &["workload", "clients", "trace"]);
+    "Whether headers such as op_name and block_id choose columns, and numbers such as 45355.4166782407 are a spreadsheet's dates. Unless this key is set, a trace without a usual name for its times is guessed.").in_schema_2("true");
+pub(super) const GUESSED_COLUMNS: ImprovedKey = GUESS.improved_in(&["workload", "clients", "trace"]);
 
 const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\" }", RetryPolicy {
     attempts: required("attempts", integer!(2..=10_000), "Maximum number of attempts, including the first: at least 2."),
@@ -215,8 +215,8 @@ const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\
     retry_refused: REFUSALS,
     ; budget: optional("budget", PROBABILITY, "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
 });
-const REFUSALS: Declared<bool> = defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well.");
-pub(super) const RETRIED_REFUSALS: ImprovedKey = REFUSALS.in_schema_2("true", &["workload", "clients", "retries"]);
+const REFUSALS: Declared<bool> = defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well.").in_schema_2("true");
+pub(super) const RETRIED_REFUSALS: ImprovedKey = REFUSALS.improved_in(&["workload", "clients", "retries"]);
 
 pub(crate) const BACKOFF: Section<Backoff> = section![
     required("first", DURATION, "Time to wait before the second attempt.") => .initial,

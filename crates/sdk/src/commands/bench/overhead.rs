@@ -29,7 +29,7 @@ pub(crate) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
     let axis = Axis::parse("protocol.gossip.fanout=1,2")?;
     // The grid has two points.
     let seeds = (runs.unwrap_or(if quick { 2_000 } else { RUNS_DEFAULT }) / 2).max(1);
-    let sweep = Sweep::new("sweep-bench", &[], vec![axis], vec![plan.clone(), plan], seeds, 1)?;
+    let sweep = Sweep::new("sweep-bench", &[], vec![axis], vec![plan.clone(), plan], seeds, 1)?.with_sized_parts();
     let (rows, metrics) = (sweep.manifest.rows(), sweep.manifest.columns.len());
     let pool = thread_pool(None).map_err(|error| error.text())?;
     let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary folder: {error}"))?;

@@ -337,10 +337,10 @@ fn append_fault_page(registry: &Registry, text: &mut String, name: &'static str,
 
 /// Appends the values that a key accepts, an explanation of their types, and the default.
 fn append_accepted_values(text: &mut String, key: &Key) {
-    let explained_types = explain_types(key.takes);
-    let mut rows = vec![("takes".to_string(), key.takes.to_string())];
+    let explained_types = explain_types(key.takes.text);
+    let mut rows = vec![("takes".to_string(), key.takes.text.to_string())];
     match explained_types[..] {
-        [(word, meaning)] if word == key.takes => rows[0].1 = format!("{word}: {meaning}"),
+        [(word, meaning)] if word == key.takes.text => rows[0].1 = format!("{word}: {meaning}"),
         _ => {
             rows.extend(explained_types.into_iter().map(|(word, meaning)| (String::new(), format!("where {word} is {meaning}"))))
         }
@@ -368,7 +368,7 @@ fn append_child_keys(registry: &Registry, text: &mut String, key: &Key) {
 
 fn key_row(key: &Key) -> (String, String) {
     let required = if key.required { "Required. " } else { "" };
-    (key.name.to_string(), format!("{required}{}{} Takes {}.", key.doc, key_schema_note(key), key.takes))
+    (key.name.to_string(), format!("{required}{}{} Takes {}.", key.doc, key_schema_note(key), key.takes.text))
 }
 
 fn append_example(text: &mut String, lines: Option<String>) {

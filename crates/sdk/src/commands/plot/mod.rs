@@ -13,6 +13,8 @@ use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Width};
+use quorate_run::measure::{Caveats, Concern, RunNotes};
+use quorate_scenario::expect::mentions_duration;
 use std::io::IsTerminal;
 
 /// Only the figure of a sweep can draw the bound of an expectation.
@@ -100,4 +102,11 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
     ];
     given.retain(|(flag, _)| rejected.contains(flag));
     subject::reject_flags(&flags.input, reason, &given)
+}
+
+/// The caveats of the runs of a figure. `text` is the value that it shows, if the user wrote one.
+fn caveats_of_runs<'r>(runs: impl Iterator<Item = &'r RunNotes>, text: &str) -> Vec<String> {
+    let mut caveats = Caveats::default();
+    runs.for_each(|notes| caveats.add_run(0, &notes.caveats));
+    caveats.concerning(Concern::any(mentions_duration(text))).short_lines()
 }

@@ -1,7 +1,7 @@
 //! Draws figures of runs. A stored result lacks some of the data that figures need, so its runs are repeated and verified against
 //! the stored digest.
 
-use super::{Drawn, NAMED_BOUND, reject_flags};
+use super::{Drawn, NAMED_BOUND, caveats_of_runs, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
 use crate::running::repetition::warn_unless_repeating;
@@ -9,8 +9,9 @@ use crate::running::seeds::{RunError, extract_from_seeds};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw};
-use quorate_lab_core::internal::{caveats_of_run, caveats_of_runs, distribution_figure};
+use quorate_lab_core::figures::{
+    Chart, DistributionFigure, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw,
+};
 use quorate_lab_core::sweep::{grid, settings};
 use quorate_playground::pictures::default_chart;
 use quorate_run::measure::notes::RunNotes;
@@ -103,7 +104,8 @@ impl Group<'_> {
         extract: impl Fn(&RunReport<'_>) -> T + Sync,
     ) -> Result<(String, Vec<T>), CliError> {
         warn_unless_repeating(self.seeds.map(|_| &self.plan));
-        let extract = |report: &RunReport<'_>| (extract(report), caveats_of_run(report));
+        let extract =
+            |report: &RunReport<'_>| (extract(report), RunNotes { caveats: report.run_caveats(), ..RunNotes::default() });
         let runs =
             extract_from_seeds(&self.plan, self.first_seed, self.seeds.unwrap_or(1), flags.threads, &self.run_error, extract)?;
         let (runs, notes) = runs.into_iter().unzip();
@@ -155,7 +157,7 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, Cli
 
 fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, CliError> {
     let text = super::distributed_metric(flags)?;
-    let figures: Vec<_> = groups.iter_mut().map(|group| distribution_figure(&mut group.plan, text)).collect();
+    let figures: Vec<_> = groups.iter_mut().map(|group| DistributionFigure::new(&mut group.plan, text)).collect();
     let figure = figures[0].as_ref().map_err(|reason| CliError::Input(format!("--y {text}: {reason}")))?;
     groups.iter_mut().for_each(|group| _ = group.seeds.get_or_insert(super::SEEDS_DEFAULT));
     let runs = groups.iter_mut().zip(&figures).map(|(group, own)| {
@@ -164,7 +166,7 @@ fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Draw
     });
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let values: Vec<_> = runs.iter().map(|(name, runs)| (name.clone(), runs.iter().map(|(_, value)| *value).collect())).collect();
-    let figure = figure.draw(&groups[0].plan, &values).map_err(|reason| no_figure(flags, &reason))?;
+    let figure = figure.draw(&groups[0].plan.name, &values).map_err(|reason| no_figure(flags, &reason))?;
     Ok(with_caveats(figure.into(), groups, text, result_digest(&runs, |(digest, _)| *digest, true)))
 }
 

@@ -1,6 +1,6 @@
 //! Draws figures of sweeps. Columns are read in blocks, so memory use does not grow with the number of rows.
 
-use super::{Drawn, NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
+use super::{Drawn, NAMED_BOUND, SEEDS_DEFAULT, caveats_of_runs, distributed_metric, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
 use crate::running::repetition::warn_unless_repeating;
@@ -14,9 +14,7 @@ use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::sweep::distribution::SweepDistribution;
 use quorate_lab_core::figures::sweep::source::SweepSource;
 use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, expected_measure};
-use quorate_lab_core::internal::{caveats_of_runs, sweep_chart, with_fitted_laws};
 use quorate_lab_core::sweep::RowDigest;
-use quorate_scenario::expect::Expectation;
 use std::path::Path;
 
 pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<Drawn, CliError> {
@@ -45,11 +43,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRe
 }
 
 /// Decides what to draw from the flags, and rejects flags that do not fit the sweep. The expectations determine the default.
-fn plan_figure(
-    flags: &PlotFlags,
-    measures: &[String],
-    source: SweepSource<'_>,
-) -> Result<(Vec<Expectation>, SweepChart), CliError> {
+fn plan_figure(flags: &PlotFlags, measures: &[String], source: SweepSource<'_>) -> Result<SweepChart, CliError> {
     let SweepSource { manifest, expectations, .. } = source;
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
         let hint = "for other kinds, plot the scenario instead, as in quorate plot FILE --vary KEY=A,B --kind latency";
@@ -60,18 +54,14 @@ fn plan_figure(
     let y = (!measures.is_empty()).then(|| measures.join(",")).or_else(|| source.compared_measures().into_iter().next());
     let y = y.or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
-    let (probes, figure) = sweep_chart(source, &options).map_err(CliError::Input)?;
-    let figure = if flags.fit { with_fitted_laws(figure, source).map_err(CliError::Input)? } else { figure };
-    Ok((probes, figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)?))
+    let figure = SweepChart::new(source, &options).map_err(CliError::Input)?;
+    let figure = if flags.fit { figure.with_fitted_laws(source).map_err(CliError::Input)? } else { figure };
+    figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)
 }
 
-fn draw_results(
-    flags: &PlotFlags,
-    results: &Results,
-    (probes, figure): &(Vec<Expectation>, SweepChart),
-) -> Result<Drawn, CliError> {
+fn draw_results(flags: &PlotFlags, results: &Results, figure: &SweepChart) -> Result<Drawn, CliError> {
     let mut verdicts = judge_points(results, figure.points())?;
-    judge::add_probes(results, probes, &mut verdicts)?;
+    judge::add_probes(results, &figure.probes, &mut verdicts)?;
     let [chart, data] = draw_summaries(results, figure, &verdicts)?;
     Ok(Drawn { chart, data: Some(data), digest: digest_of_rows(flags, results)? })
 }

@@ -7,7 +7,7 @@ use crate::loading::table_plan::load_plan;
 use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::figures::{combined_digest, costs_figure, labelled_claims_figure};
+use quorate_lab_core::figures::{claims_figure, combined_digest, costs_figure};
 use quorate_lab_core::table::TableReport;
 use std::path::Path;
 
@@ -25,7 +25,7 @@ pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Res
     let draw = |report: &TableReport| match flags.kind {
         None => default_figure(&plan, report, name_filter),
         Some(_) if report.comparison.is_some() => Err(format!("{} has only one kind of figure; remove --kind", report.name)),
-        Some(PlotKind::Claims) => labelled_claims_figure(plan.label(report), name_filter),
+        Some(PlotKind::Claims) => claims_figure(report, name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, report, name_filter),
         Some(_) => Err("a table supports only --kind claims and --kind costs".to_string()),
     };
@@ -33,5 +33,5 @@ pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Res
     let cells = table.rows.iter().flat_map(|row| &row.cells);
     let digests: Vec<Digest> = cells.filter_map(|cell| Some(cell.provenance.as_ref()?.digest)).collect();
 
-    Ok(Drawn { chart: chart_of(&table)?, data: chart_of(&table.data).ok(), digest: combined_digest(&digests) })
+    Ok(Drawn { chart: chart_of(&table)?, data: chart_of(&table.to_data()).ok(), digest: combined_digest(&digests) })
 }

@@ -7,8 +7,7 @@ use crate::sweeps::{judge, merge, resume_command};
 use crate::terminal::{CliError, Status};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_lab_core::figures::sweep::source::SweepSource;
-use quorate_lab_core::figures::{Chart, SweepFigureOptions, expected_measure};
-use quorate_lab_core::internal::sweep_chart;
+use quorate_lab_core::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
 use quorate_lab_core::sweep::print::metrics_html;
 use quorate_lab_core::sweep::{
     Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note, point_verdicts_html, rows_agree, verdicts_html,
@@ -117,10 +116,10 @@ fn figure(
 ) -> Result<Option<Chart>, CliError> {
     let mut options = SweepFigureOptions { y: measure, ..SweepFigureOptions::default() };
     for axis in results.manifest.axes.iter().filter(|axis| axis.values.len() > 1).rev() {
-        if let Ok((probes, figure)) = sweep_chart(source, &options) {
+        if let Ok(figure) = SweepChart::new(source, &options) {
             let mut drawn: Vec<PointVerdict> =
                 figure.points().iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
-            judge::add_probes(results, &probes, &mut drawn)?;
+            judge::add_probes(results, &figure.probes, &mut drawn)?;
             return draw_summaries(results, &figure, &drawn).map(|[chart, _]| Some(chart));
         }
         options.at.push(format!("{}={}", axis.key, axis.values[0]));

@@ -10,7 +10,6 @@ use crate::running::page::{TracedRun, figures_html, render_page};
 use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, SourceTexts, program, shell_quoted};
 use quorate_lab_core::figures::{combined_digest, costs_figure};
-use quorate_lab_core::internal::linked_table_html;
 use quorate_lab_core::table::{Cell, CellVerdict, Provenance, TablePlan, TableReport, TableScenario};
 use quorate_run::report::html::{Source, escape_markup};
 use quorate_scenario::plan::Plan;
@@ -37,9 +36,9 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     };
     let mut above = "<section id=\"verdicts\">".to_string();
     above.extend(report.question.iter().map(|question| format!("<h2 class=\"question\">{}</h2>\n", escape_markup(question))));
-    above.extend(report.answer.iter().map(|answer| format!("<p class=\"answer\">{}</p>\n", escape_markup(answer))));
+    above.extend(report.answer().iter().map(|answer| format!("<p class=\"answer\">{}</p>\n", escape_markup(answer))));
     let mut diagrams = Vec::new();
-    above += &linked_table_html(report.labelled(&plan), &mut |row, column| {
+    above += &report.to_html(&mut |row, column| {
         let id = format!("run-{}", diagrams.len());
         diagrams.push(cell_diagram(&plan, &format!("{row} | {}", report.columns[column]), &id)?);
         Some(id)

@@ -21,8 +21,7 @@ use crate::terminal::{
 use checkpoint::Checkpoint;
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab_core::internal::applying_named;
-use quorate_lab_core::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce_with_progress};
+use quorate_lab_core::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce};
 use quorate_run::run::{RunFailure, RunReport, trace_seed};
 use quorate_scenario::escape::{self, one_line};
 use quorate_scenario::plan::Plan;
@@ -45,7 +44,7 @@ const CONTROLS_SHOWN: usize = 3;
 pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
     let (plan, texts) = scenario.load_with_texts()?;
-    let mut plan = applying_named(plan, flags.property.as_deref());
+    let mut plan = plan.applying_named(flags.property.as_deref());
     plan.relocate_traces(|file| crate::built_in::library::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
     let runs_max = flags.runs.unwrap_or(if plan.protocol.is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
@@ -152,7 +151,7 @@ fn shrink_seeds(
             progress.set_smallest(shrunk);
             checkpoint.iter().for_each(|checkpoint| checkpoint.offer(seed, shrunk));
         };
-        match reduce_with_progress(plan, seed, &request, &find_first, &on_progress) {
+        match reduce(plan, seed, &request, &find_first, &on_progress) {
             Ok(result) if is_good(&result) => return Ok((seed, result)),
             Ok(result) if best.as_ref().is_none_or(|(_, best)| rank(&result) < rank(best)) => best = Some((seed, result)),
             Ok(_) => {}

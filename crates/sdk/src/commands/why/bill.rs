@@ -7,7 +7,7 @@ use crate::resources::parallel::run_jobs;
 use crate::running::emphasis::path_svg;
 use crate::terminal::{CliError, Status, append_wrapped, print_as, print_to_stderr};
 use quorate_lab_core::why::bill::{BillSubject, BilledRun};
-use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::RunSummary;
 use quorate_run::run::run_seed_row;
 use quorate_scenario::expect::{Expectation, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;

@@ -22,7 +22,7 @@ const SEEDS: u32 = 20;
 
 pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let plan = quorate_lab_core::internal::applying_named(scenario.load()?, flags.property.as_deref());
+    let plan = scenario.load()?.applying_named(flags.property.as_deref());
     crate::loading::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
@@ -42,7 +42,7 @@ pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Statu
         };
         prepare(seed, Some(&property))
     })?;
-    let experiment = if flags.seeds.is_some() { experiment } else { quorate_lab_core::internal::within_budget(experiment) };
+    let experiment = if flags.seeds.is_some() { experiment } else { experiment.within_budget() };
     let results =
         hide_caught_panics(|| run_jobs(flags.threads, experiment.len(), "runs", |index| Ok(experiment.recurrence(index))))?;
     let influences = experiment.finish(&results.iter().map(|result| *result == Recurrence::Fails).collect::<Vec<_>>());

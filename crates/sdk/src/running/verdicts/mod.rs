@@ -19,16 +19,15 @@ use crate::terminal::{CliError, PathText, Status};
 use overview::Overview;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
-use quorate_lab_core::internal::not_applied;
 use quorate_lab_core::shrink::expectation_of_one_run;
 use quorate_run::measure::caveats::{Caveats, MARK};
 use quorate_run::measure::estimate::Estimate;
 use quorate_run::report::cases::Case;
 use quorate_run::run::hangs::has_any_run_hung;
-use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
 use quorate_run::run::reservations::reservations;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{CheckSummary, RunFailure};
+use quorate_run::run::{PlanRuns, RunSummary};
 use quorate_scenario::expect::proviso::NotApplied;
 use quorate_scenario::expect::relative::RelativeBound;
 use quorate_scenario::expect::{Claim, VerdictStatus};
@@ -310,7 +309,7 @@ fn describe_file(
         seed_budget,
         first_seed: report.first_seed,
         digest: report.digest.to_string(),
-        not_applied: not_applied(report.plan),
+        not_applied: report.plan.not_applied(),
         caveats: report.caveats.clone(),
         reservations: reservations(report),
         anomalies: report

@@ -14,7 +14,7 @@ use crate::report::text::key_metrics::{
 };
 use crate::report::text::layout::{Style, paragraph, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, headline, hosted, verdict_mark};
-use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
+use crate::run::{CheckSummary, RunSummary, assertions};
 use numbers::format_count;
 use quorate_engine::abridge::abridge;
 use quorate_engine::collections::CompactSort;
@@ -32,34 +32,9 @@ const METRIC_ROWS_MIN: usize = 4;
 const FAILURE_BOUND_MAX: f64 = 0.5;
 const SENTENCES: [&str; 3] = ["Run", "Clients", "Checks"];
 
-impl MultiRunReport<'_> {
+impl RunSummary<'_> {
     /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
-        self.to_summary_with_marks(style, &MarkTally::default())
-    }
-
-    /// Like [`MultiRunReport::to_summary`]. For a scenario with random faults, also names the marks that no run reached.
-    pub fn to_summary_with_marks(&self, style: Style, marks: &MarkTally) -> String {
-        RunSummary { marks: marks.clone(), ..RunSummary::without_notes(self.clone()) }.short_text(style)
-    }
-
-    /// Collects the content of the short report, except for the list of expectations.
-    pub fn overview(&self) -> Overview {
-        RunSummary::without_notes(self.clone()).overview()
-    }
-
-    /// The first seed that violates the check with which the report begins.
-    #[doc(hidden)]
-    pub fn seed_of_headline(&self) -> Option<u64> {
-        let name =
-            RunSummary::without_notes(self.clone()).causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
-        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
-    }
-}
-
-impl RunSummary<'_> {
-    /// Like [`MultiRunReport::to_summary`].
-    pub fn short_text(&self, style: Style) -> String {
         let parts = self.part_tables();
         let mut overview = self.overview_beside(&parts);
         overview.facts.extend(self.marks.fact().filter(|_| self.plan.nemesis.is_some()));
@@ -137,10 +112,16 @@ impl RunSummary<'_> {
         remarks.lines().iter().map(|line| paragraph(&format!("  {MARK} "), line)).collect()
     }
 
-    /// Like [`MultiRunReport::overview`].
+    /// Collects the content of the short report, except for the list of expectations.
     pub fn overview(&self) -> Overview {
         let parts = self.part_tables();
         self.overview_beside(&parts).with_worst_part(&parts, |name| self.summary_of(name).map(|summary| summary.p50))
+    }
+
+    /// The first seed that violates the check with which the report begins.
+    pub fn seed_of_headline(&self) -> Option<u64> {
+        let name = self.causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
+        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
     }
 
     /// Bounds the probability that a check fails, for those that never did.

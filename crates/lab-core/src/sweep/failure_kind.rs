@@ -1,7 +1,7 @@
-//! `Verdict::Violation`, `PropertyViolation` and `Finding::violated` take their evidence as finished text, so only the text can tell
-//! two violations of one check apart. No word has a meaning here: texts are of one kind if they differ only in their values.
+//! Evidence is text, so only its words can tell two violations of one check apart. No word has a meaning here: texts are of one
+//! kind if they differ only in their values.
 
-use crate::sweep::checks::Pattern;
+use super::checks::Pattern;
 
 /// Words that belong to the number before them, as in `1.5 s`, `3 and 4` or `2 more`.
 const AFTER_NUMBERS: [&str; 12] = ["ns", "us", "µs", "ms", "s", "min", "h", "and", "or", "more", "other", "others"];

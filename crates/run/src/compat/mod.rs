@@ -1,4 +1,0 @@
-//! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
-
-pub(crate) mod seed_result;
-mod summaries;
