@@ -1,4 +1,4 @@
-//! Runs plans, and reports on the runs. `quorate-lab` offers the released items of this crate, and all others may change.
+//! Runs plans, and reports on the runs. Any item of this crate may change.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 

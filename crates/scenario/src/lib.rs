@@ -1,4 +1,4 @@
-//! Parses scenarios into validated plans. `quorate-lab` offers the released items of this crate, and all others may change.
+//! Parses scenarios into validated plans. Any item of this crate may change.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 

@@ -69,7 +69,8 @@ impl TuningQuestion {
         Ok(trial)
     }
 
-    /// The value by which settings are ranked, the estimate, and the interval of that value. A run without a value counts as the worst case, as in expectations.
+    /// The value by which settings are ranked, the estimate, and the interval of that value.
+    /// A run without a value counts as the worst case, as in expectations.
     pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate, Option<Interval>) {
         let worst = self.goal.cost_of(f64::INFINITY);
         let set = RunSet::in_memory(&[], Some((measure, Some(MissingRule::Worst(worst)))), runs);

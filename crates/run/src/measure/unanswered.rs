@@ -81,8 +81,8 @@ impl Unanswered {
             .filter(|unanswered| unanswered.share() >= LARGE_SHARE)
     }
 
-    /// Like [`Unanswered::affects`], by the metric's declaration if the protocol is known. A protocol that was written against a
-    /// release declares no latencies, so its names still count.
+    /// Like [`Unanswered::affects`], by the metric's declaration if the protocol is known. A user's protocol may declare no
+    /// latencies, so its names count too.
     pub fn affects_in(protocol: Option<&Protocol>, metric: &str) -> bool {
         protocol.and_then(|protocol| metrics::nature_of(protocol, metric)) == Some(Nature::Latency) || Unanswered::affects(metric)
     }

@@ -249,7 +249,7 @@ impl Subject {
     pub fn pooled_latency(quantile: Quantile, scope: LatencyScope) -> Subject {
         match scope {
             LatencyScope::Run => Subject::Operations(quantile),
-            // This enum is released and cannot gain a variant.
+            // Stored sweeps and the labels of figures have this name.
             LatencyScope::Window => {
                 Subject::Statistic(Statistic::Quantile(quantile), MetricRef::metric(POOLED_WINDOW_LATENCY, Unit::Seconds))
             }

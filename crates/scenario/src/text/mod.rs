@@ -86,10 +86,8 @@ pub(crate) use hosts::{IMMEDIATE, SERVICE_BY_KIND};
 pub(crate) use many_cases::parse_tree_of_case;
 pub use matrix::BuiltInMatrix;
 pub use protocol::{CHOICE_KEY, RIGHT_VARIANT};
-pub use python::PythonTable;
 pub use request_trace::TRACE_BYTES_MAX;
 pub use timeline::ending_fault;
-pub use topology::{EdgeListError, parse_edge_list};
 pub use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;

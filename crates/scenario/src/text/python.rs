@@ -11,7 +11,6 @@ use super::{Errors, Override, Source, is_plain_name, parse_tree, with_empty_cont
 use crate::units::quoted;
 use quorate_harness::hosted::{FOLDER, INVARIANTS, PYTHON};
 use quorate_harness::registry::Registry;
-use std::ops::Deref;
 
 /// A table `[protocol.NAME]` with the key `python`.
 pub struct PythonTable {
@@ -25,22 +24,8 @@ pub struct PythonTable {
     pub base: PathBase,
     /// Whether the scenario runs this protocol, and not another.
     pub is_chosen: bool,
-}
-
-/// A [`PythonTable`] with the keys that it has gained since its release.
-pub struct ClassTable {
-    /// The released keys.
-    pub table: PythonTable,
     /// The file with the scenario's invariants, in the table's folder.
     pub invariants: Option<String>,
-}
-
-impl Deref for ClassTable {
-    type Target = PythonTable;
-
-    fn deref(&self) -> &PythonTable {
-        &self.table
-    }
 }
 
 /// Whether a table of `[protocol]` names a class. A compiled protocol that has an option `python` keeps its table.
@@ -58,7 +43,7 @@ pub(super) fn idle_python_tables<'a>(section: &SpannedValue<'a>) -> Vec<&'a str>
 
 /// # Errors
 /// Fails if the syntax, an override, or the name or class of such a table is invalid.
-pub fn class_tables(registry: &Registry, source: &Source<'_>, overrides: &[Override]) -> Result<Vec<ClassTable>, Errors> {
+pub fn python_tables(registry: &Registry, source: &Source<'_>, overrides: &[Override]) -> Result<Vec<PythonTable>, Errors> {
     let tree = match narrow_tree(source, overrides) {
         Some(tree) => tree,
         // Most scenarios are spared a second parse.
@@ -78,19 +63,19 @@ fn mentions_python(source: &Source<'_>, overrides: &[Override]) -> bool {
         || overrides.iter().any(|set| set.key.contains(PYTHON) || set.value.contains(PYTHON))
 }
 
-fn parse_table(name: &str, table: &SpannedValue<'_>, is_chosen: bool) -> ParseResult<ClassTable> {
+fn parse_table(name: &str, table: &SpannedValue<'_>, is_chosen: bool) -> ParseResult<PythonTable> {
     if !is_plain_name(name) || name == CHOICE_KEY {
         return Err(table.problem(format!("a protocol cannot be called {}; use only a-z, 0-9 and -", quoted(name))));
     }
     let (class, folder) = (table.require(PYTHON)?, table.get(FOLDER));
     let is_overridden = matches!(folder.as_ref().unwrap_or(&class).node.position, Position::Override(_));
     let invariants = table.optional(INVARIANTS, |file| file.text().map(String::from))?;
-    let table = PythonTable {
+    Ok(PythonTable {
         name: name.to_string(),
         class: class.text()?.to_string(),
         folder: folder.map_or(Ok("."), |folder| folder.text_as_typed())?.to_string(),
         base: if is_overridden { PathBase::Working } else { PathBase::Scenario },
         is_chosen,
-    };
-    Ok(ClassTable { table, invariants })
+        invariants,
+    })
 }

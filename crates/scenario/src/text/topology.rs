@@ -5,8 +5,6 @@ mod edge_list;
 mod file;
 mod gml;
 
-pub use edge_list::{EdgeListError, parse_edge_list};
-
 use super::error::ParseResult;
 use super::schema::TOPOLOGY;
 use super::schema::types::GROUP_LINKS;

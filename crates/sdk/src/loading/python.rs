@@ -8,7 +8,7 @@ use quorate_harness::registry::{Protocol, Registry};
 use quorate_python::LoadError;
 use quorate_python::class::{Loaded, load};
 use quorate_scenario::escape;
-use quorate_scenario::text::python::{ClassTable, class_tables};
+use quorate_scenario::text::python::{PythonTable, python_tables};
 use quorate_scenario::text::{Override, PathBase, locate_error};
 use std::borrow::Cow;
 use std::path::Path;
@@ -28,7 +28,7 @@ impl<'a> Bases<'a> {
         Bases { scenario: file.parent().unwrap_or(Path::new("")), of_override: &|_| Path::new("") }
     }
 
-    pub(crate) fn of(self, table: &ClassTable) -> &'a Path {
+    pub(crate) fn of(self, table: &PythonTable) -> &'a Path {
         match table.base {
             PathBase::Scenario => self.scenario,
             PathBase::Working => (self.of_override)(&table.class),
@@ -44,7 +44,7 @@ pub(crate) fn with_chosen_class<'r, 'a>(
     bases: Bases<'a>,
 ) -> Result<(Cow<'r, Registry>, Option<&'a Path>), CliError> {
     let registry = &loader.registry;
-    let tables = class_tables(registry, &texts.source(), overrides);
+    let tables = python_tables(registry, &texts.source(), overrides);
     let tables = tables.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let Some(table) = tables.iter().find(|table| table.is_chosen) else { return Ok((Cow::Borrowed(registry), None)) };
     let protocol = import_table(loader, table, texts, overrides, bases)?;
@@ -53,13 +53,13 @@ pub(crate) fn with_chosen_class<'r, 'a>(
 
 /// The classes of all tables of a scenario. An invalid scenario has none.
 pub(crate) fn all_classes(loader: &Loader, texts: &SourceTexts, file: &Path) -> Result<Vec<&'static Protocol>, CliError> {
-    let tables = class_tables(&loader.registry, &texts.source(), &[]).unwrap_or_default();
+    let tables = python_tables(&loader.registry, &texts.source(), &[]).unwrap_or_default();
     tables.iter().map(|table| import_table(loader, table, texts, &[], Bases::beside(file))).collect()
 }
 
 fn import_table(
     loader: &Loader,
-    table: &ClassTable,
+    table: &PythonTable,
     texts: &SourceTexts,
     overrides: &[Override],
     bases: Bases<'_>,

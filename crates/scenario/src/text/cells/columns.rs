@@ -139,7 +139,7 @@ pub(crate) struct Column {
     pub(crate) index: usize,
     /// In nanoseconds or bytes, if the scenario or the header states it.
     pub(crate) unit: Option<u64>,
-    /// Whether the unit is a word for days. Released runs with `24h` do not round a spreadsheet's dates.
+    /// Whether the unit is a word for days. Stored runs with `24h` do not round a spreadsheet's dates.
     pub(super) counts_days: bool,
     /// The indices of the day and of the time of day, if a time takes two columns.
     pub(crate) split_time: Option<[usize; 2]>,

@@ -15,7 +15,7 @@ pub(super) struct Overlaps {
     named_without_end: Intervals,
     /// The end and the written nodes of each active crash with a duration, by its entry.
     active: ChunkMap<usize, (Time, NodeSet)>,
-    /// Whether a crash has met a node that was down, and does not hold it. Released runs depend on that for a crash of all nodes,
+    /// Whether a crash has met a node that was down, and does not hold it. Stored runs depend on that for a crash of all nodes,
     /// and where only the run shows which nodes are down.
     has_unheld_nodes: bool,
 }

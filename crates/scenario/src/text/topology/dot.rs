@@ -333,7 +333,8 @@ fn html_length(text: &str) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::{line_column, parse_edge_list};
+    use crate::text::line_column;
+    use crate::text::topology::edge_list::parse_edge_list;
 
     #[test]
     fn edges_are_found_in_all_kinds_of_graphs() {
@@ -367,8 +368,8 @@ mod tests {
             (&deep, 1, 107, "more than 100 nested subgraphs"),
         ] {
             let error = parse_edge_list(text).unwrap_err();
-            assert!(error.message.contains(expected), "{text:?}: {error}");
-            assert_eq!(line_column(text.as_bytes(), error.span.start), (line, column), "{text:?}: {error}");
+            assert!(error.message.contains(expected), "{text:?}: {error:?}");
+            assert_eq!(line_column(text.as_bytes(), error.span.start), (line, column), "{text:?}: {error:?}");
         }
     }
 }

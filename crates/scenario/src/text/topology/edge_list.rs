@@ -8,25 +8,7 @@ use crate::units::quoted;
 use quorate_engine::collections::{HashMap, HashSet};
 use quorate_engine::random::Probability;
 use quorate_engine::time::Nanos;
-use std::fmt;
 use std::ops::Range;
-
-/// An error in an edge list.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct EdgeListError {
-    /// Byte range of the error. [`crate::text::line_column`] converts an offset to a line and column.
-    pub span: Range<usize>,
-    /// Describes the error and suggests a fix.
-    pub message: String,
-}
-
-impl fmt::Display for EdgeListError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for EdgeListError {}
 
 /// An edge and its position in the text.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,17 +42,6 @@ impl Graph {
     pub(super) fn distinct_edges(&self) -> Vec<(u32, u32)> {
         let mut seen = HashSet::default();
         self.edges.iter().map(|edge| edge.ends).filter(|&(a, b)| seen.insert((a.min(b), a.max(b)))).collect()
-    }
-}
-
-/// Parses an edge list, or the edges of a graph in DOT or GML. Edges have no direction: `0 1` and `1 0` together give one edge.
-///
-/// # Errors
-/// Fails if a line is not an edge, links a node to itself or repeats an edge, or if the text has no edges.
-pub fn parse_edge_list(text: &str) -> Result<Vec<(u32, u32)>, EdgeListError> {
-    match parse_graph(text, &mut Vec::new()) {
-        Ok(graph) => Ok(graph.distinct_edges()),
-        Err(Diagnostic { span, message }) => Err(EdgeListError { span, message }),
     }
 }
 
@@ -146,6 +117,11 @@ pub(super) fn parse_node(cell: &Cell<'_>) -> Result<u32, Diagnostic> {
 }
 
 #[cfg(test)]
+pub(super) fn parse_edge_list(text: &str) -> Result<Vec<(u32, u32)>, Diagnostic> {
+    parse_graph(text, &mut Vec::new()).map(|graph| graph.distinct_edges())
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
 
@@ -184,9 +160,9 @@ mod tests {
             ("# nothing\n", 1, 1, 0, "the file has no edges"),
         ] {
             let error = parse_edge_list(text).unwrap_err();
-            assert!(error.message.contains(expected), "{text:?}: {error}");
+            assert!(error.message.contains(expected), "{text:?}: {error:?}");
             let found = (line_column(text.as_bytes(), error.span.start), error.span.len());
-            assert_eq!(found, ((line, column), length), "{text:?}: {error}");
+            assert_eq!(found, ((line, column), length), "{text:?}: {error:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ use quorate_playground::request::Request;
 use quorate_playground::scenario::{Host, Refusal};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::BUILT_IN_PREFIX;
-use quorate_scenario::text::python::{ClassTable, class_tables};
+use quorate_scenario::text::python::{PythonTable, python_tables};
 use quorate_scenario::text::{Override, PathBase, required_files};
 use std::path::{Path, PathBuf};
 
@@ -98,9 +98,9 @@ impl<'a> Confinement<'a> {
 
     fn admit_class(&self, texts: &SourceTexts, overrides: &[Override]) -> Result<(), CliError> {
         let tables =
-            |texts: &SourceTexts, overrides| class_tables(&self.loader.registry, &texts.source(), overrides).unwrap_or_default();
+            |texts: &SourceTexts, overrides| python_tables(&self.loader.registry, &texts.source(), overrides).unwrap_or_default();
         let Some(chosen) = tables(texts, overrides).into_iter().find(|table| table.is_chosen) else { return Ok(()) };
-        let is_same = |named: &ClassTable| {
+        let is_same = |named: &PythonTable| {
             (&named.class, &named.invariants, &named.folder, named.base)
                 == (&chosen.class, &chosen.invariants, &chosen.folder, chosen.base)
         };
