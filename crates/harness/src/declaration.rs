@@ -247,7 +247,9 @@ impl<D: Declaration> CheckList<D> {
     /// Empty if every run judges that check anyway.
     const READS: &'static [CheckInfo] = match D::Object::MODEL {
         Model::Broadcast if !lists(Self::ALL, FINAL_READS_ARE_COMPLETE) => &[FINAL_READS_ARE_COMPLETE],
-        Model::Register | Model::MultiRegister if !lists(Self::ALL, SESSION_GUARANTEES) => &[SESSION_GUARANTEES],
+        Model::Register | Model::MultiRegister | Model::NoHistory if !lists(Self::ALL, SESSION_GUARANTEES) => {
+            &[SESSION_GUARANTEES]
+        }
         _ => &[],
     };
     /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.

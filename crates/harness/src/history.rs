@@ -87,7 +87,7 @@ fn build_history(model: Model, client_calls: &dyn ClientCalls, outcomes: &[Opera
     let mut processes = Processes::new(outcomes);
     let times = call_times(outcomes);
     let mut sent_indices: Vec<usize> = (0..outcomes.len()).filter(|index| outcomes[*index].invoked().is_some()).collect();
-    sent_indices.retain(|index| client_calls.is_in_history(*index));
+    sent_indices.retain(|index| model != Model::NoHistory && client_calls.is_in_history(*index));
     sent_indices.sort_by_key(|index| (times[*index].0, *index));
     let build_operation = |index: usize| {
         let (outcome, (invoke, end)) = (&outcomes[index], times[index]);

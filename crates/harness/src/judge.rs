@@ -15,15 +15,14 @@ pub mod verdict;
 
 use super::machine::{Access, Object, Request, Response};
 use crate::history::{self, HistoryAdapter};
-use crate::registry::{Check, CheckInfo, Job, Report};
+use crate::registry::{CheckInfo, Job, Report};
 use crate::run::RunView;
 use quorate_check::budget::Budget;
 use quorate_check::history::{Act, Answer, Call, History, Model, Outcome, ReadResult, Value, ValueTable};
-use quorate_check::{Verdict, checks, durable, linearizable, sessions};
+use quorate_check::{checks, durable, linearizable, sessions};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::{Actor, OpId, Time};
 
-pub use crate::compat::verdict_text::{finding_of, status_of, unpromised_violation};
 pub use cases::{Cases, CasesOfChecks};
 pub use convergence::check_published_convergence;
 pub(crate) use convergence::{FinalStates, check_convergence, check_digests};
@@ -32,7 +31,7 @@ pub use quorate_engine::finding::{Finding, Status};
 pub use report::monitored;
 pub use report::{CheckName, byzantine_node, first_reason, lost_disk, overdue, require};
 pub use rules::{DeclaredChecks, apply_rules};
-pub use verdict::{IntoFinding, verdict_of};
+pub use verdict::{IntoFinding, finding_behind, finding_of, verdict_of};
 
 pub const LINEARIZABLE: CheckInfo = CheckInfo::new(
     "linearizable",
@@ -140,13 +139,8 @@ fn judge_consistency(job: &Job<'_>, object: Object, history: &History, holds: &[
     findings
 }
 
-/// The verdict on a property that the protocol does not promise in this run, for the given reason. A violation does not fail the
+/// The finding on a property that the protocol does not promise in this run, for the given reason. A violation does not fail the
 /// run, unless the scenario expects the check.
-pub fn not_promised(verdict: &Verdict, reason: &str) -> Verdict {
-    verdict_of(&unpromised(verdict.clone(), reason))
-}
-
-/// Like [`not_promised`], as a finding.
 pub fn unpromised(result: impl IntoFinding, reason: &str) -> Finding {
     let finding = result.into_finding();
     if finding.is_refuted() { finding.unless(Some(reason)) } else { Finding::not_judged(reason) }
@@ -161,13 +155,8 @@ pub fn unless_held(result: impl IntoFinding, reason: Option<&str>) -> Finding {
     }
 }
 
-/// Like [`not_promised`], for a check whose pass is meaningful even without the promise. An expectation or a rate that names the
+/// Unlike [`unpromised`], for a check whose pass is meaningful even without the promise. An expectation or a rate that names the
 /// check then counts the run as one in which it held.
-pub fn judged_without_promise(verdict: &Verdict, reason: &str) -> Verdict {
-    verdict_of(&without_promise(verdict.clone(), reason))
-}
-
-/// Like [`judged_without_promise`], as a finding.
 pub fn without_promise(result: impl IntoFinding, reason: &str) -> Finding {
     let finding = result.into_finding();
     match finding.status {
@@ -220,14 +209,13 @@ pub fn possible_writes<A: ServesObject>(run: &RunView<'_, A>, report: &Report) -
         .collect()
 }
 
-/// Checks that the surviving log contains every acknowledged write. If no log survived, `log` holds the reason and the verdict is
-/// unknown.
-pub fn check_nothing_lost(writes: &[durable::Write], log: Result<&[OpId], String>) -> Check {
-    let verdict = match log {
-        Ok(log) => durable::judge(writes, &log.iter().map(|operation| operation.0).collect::<Vec<u32>>()),
-        Err(reason) => Verdict::Unknown(reason),
-    };
-    Check { name: NOTHING_LOST.name, verdict }
+/// Checks that the surviving log contains every acknowledged write. If no log survived, `log` holds the reason and the check is
+/// undecided.
+pub fn check_nothing_lost(writes: &[durable::Write], log: Result<&[OpId], String>) -> Finding {
+    match log {
+        Ok(log) => durable::judge(writes, &log.iter().map(|operation| operation.0).collect::<Vec<u32>>()).into_finding(),
+        Err(reason) => Finding::undecided(reason),
+    }
 }
 
 /// Iterates over all operations as (number, request, response, outcome).

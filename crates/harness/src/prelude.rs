@@ -23,7 +23,6 @@ pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant,
 pub use quorate_engine::actions::{
     ActionCheck, DurableState, Invariant, LeaderActions, LeaderClaim, PromiseResult, require_durable,
 };
-#[doc(hidden)]
 pub use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 pub use quorate_engine::convergence::UpdateGuarantee;
 pub use quorate_engine::disk::Damage;

@@ -38,7 +38,7 @@ macro_rules! objects {
         impl Offer {
             pub(crate) fn model_and_guarantees(self) -> (Model, &'static [&'static str]) {
                 match self {
-                    Offer::Nothing => (Model::Register, &[]),
+                    Offer::Nothing => (Model::NoHistory, &[]),
                     $(Offer::$object => ($object::MODEL, $object::GUARANTEES)),*
                 }
             }
@@ -58,7 +58,7 @@ macro_rules! objects {
             type Request = Request;
             type Response = Response;
 
-            const MODEL: Model = Model::Register;
+            const MODEL: Model = Model::NoHistory;
             const GUARANTEES: &'static [&'static str] = &[];
 
             fn request(number: u64, operation: &ClientOperation) -> Result<Request, String> {

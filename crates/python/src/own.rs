@@ -22,7 +22,7 @@ impl Object for Own {
     type Request = OwnRequest;
     type Response = Content;
 
-    const MODEL: Model = Model::Register;
+    const MODEL: Model = Model::NoHistory;
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, _: &ClientOperation) -> Result<OwnRequest, String> {

@@ -24,6 +24,8 @@ pub enum Model {
     Bank,
     Log,
     Echo,
+    /// Of an object whose answers follow no model. Its histories are empty, and no file or check names it.
+    NoHistory,
 }
 
 /// The description of a model.
@@ -42,7 +44,7 @@ pub struct ModelInfo {
     pub check: &'static str,
 }
 
-/// All models, in the order of [`Model`].
+/// All models that a file can name, in the order of [`Model`].
 pub const MODELS: &[ModelInfo] = &[
     info(Model::Register, "register", "a register: read, write", &["read", "write"]),
     info(Model::CasRegister, "cas-register", "a register with compare-and-set", &["read", "write", "cas"]),
@@ -77,6 +79,8 @@ pub const MODELS: &[ModelInfo] = &[
     info(Model::Echo, "echo", "a service that returns each request unchanged", &["echo"]).with_check("echo"),
 ];
 
+const NO_HISTORY: ModelInfo = info(Model::NoHistory, "none", "an object without a history", &[]);
+
 const LOCK_OPERATIONS: &[&str] = &["acquire", "release"];
 
 /// Describes a model whose operations need no key, and whose default check is linearizability.
@@ -93,7 +97,7 @@ impl ModelInfo {
 impl Model {
     /// The description of this model.
     pub fn info(self) -> &'static ModelInfo {
-        &MODELS[self as usize]
+        if self == Model::NoHistory { &NO_HISTORY } else { &MODELS[self as usize] }
     }
 
     /// The name used in history files and on the command line.

@@ -187,7 +187,7 @@ impl<'a> Part<'a> {
                 |_| lock::Lock::new(history),
                 |operation, answer| Some(vec![(operation.key, lock::convert_op(operation, answer))]),
             ),
-            Model::UniqueIds | Model::Broadcast | Model::Bank | Model::Log | Model::Echo => {
+            Model::UniqueIds | Model::Broadcast | Model::Bank | Model::Log | Model::Echo | Model::NoHistory => {
                 unreachable!("model {} has no sequential specification", history.model.name())
             }
         }

@@ -12,8 +12,7 @@ use super::types::causal::Change;
 use super::types::numbers::{BoundedOperation, ResettableOperation};
 use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
 use super::types::{Clock, Crdt, CrdtConfig, Dot, Origin, Request, Value, VersionVector, Winner};
-use quorate::judge::Finding;
-use quorate::judge::judged_without_promise;
+use quorate::judge::{Finding, IntoFinding, without_promise};
 use quorate::registry::{CheckInfo, Report};
 use quorate::run::RunView;
 use quorate_check::Verdict;
@@ -156,17 +155,17 @@ pub(super) fn check_specification(run: &RunView<'_, Replica>, text_checker: &Tex
 pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo =
     CheckInfo::new("no-lost-update", "at the end no register holds a value that a causally later write had overwritten");
 
-pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
+pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Finding {
     let config = &run.options.config;
     let verdict = find_lost_update(run);
     if config.winner == Winner::First {
-        return judged_without_promise(&verdict, "first-writer-wins keeps the first write, even if a causally later one exists");
+        return without_promise(verdict, "first-writer-wins keeps the first write, even if a causally later one exists");
     }
     // Wall clocks may lose updates, so excuse a violation. Exception: a planted mistake (any variant but "right") must be caught.
     if config.clock == Clock::Wall && run.job.variant == "right" {
-        return judged_without_promise(&verdict, "wall-clock timestamps do not respect causality");
+        return without_promise(verdict, "wall-clock timestamps do not respect causality");
     }
-    verdict
+    verdict.into_finding()
 }
 
 fn find_lost_update(run: &RunView<'_, Replica>) -> Verdict {

@@ -79,7 +79,7 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, text_checker: &TextChec
     match run.options.kind {
         CrdtKind::Bounded => report.judge(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
         CrdtKind::LastWriterWins => {
-            report.judge(NO_LOST_UPDATE_CHECK, unless_measuring(run.job, || judge::check_no_lost_update(run).into_finding()));
+            report.judge(NO_LOST_UPDATE_CHECK, unless_measuring(run.job, || judge::check_no_lost_update(run)));
             report.metrics.extend(measure_lww(run));
         }
         CrdtKind::Text => report.metrics.extend(measure_text(run, text_checker)),

@@ -1,9 +1,9 @@
 //! Tests what each setting of `multi-region` costs, and that the checks see what it gives up.
 
 use crate::SUITE;
+use crate::quorum_store::unpromised_violation;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
-use quorate_harness::judge::unpromised_violation;
 use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::script::*;

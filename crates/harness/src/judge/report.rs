@@ -81,7 +81,7 @@ impl Report {
             let status = before.status;
             let mut finding = revise(before, &self.outcome);
             finding.check = check.name;
-            // The verdicts of a released protocol keep their words.
+            // A check that the protocol has pushed itself keeps its words.
             if finding.status != status || finding.is_stated {
                 check.verdict = verdict_of(&finding);
             }

@@ -5,6 +5,8 @@ use quorate_check::Verdict;
 use quorate_check::checks::Judgement;
 use quorate_engine::OpId;
 use quorate_engine::finding::{Finding, Status};
+use quorate_engine::outcome::Outcome;
+use std::borrow::Cow;
 
 /// The words around the reason and the evidence of a finding.
 pub struct Wording {
@@ -58,6 +60,18 @@ impl IntoFinding for Result<(), String> {
     }
 }
 
+/// The variant decides the status, whatever the words.
+impl IntoFinding for Verdict {
+    fn into_finding(self) -> Finding {
+        match self {
+            Verdict::Ok => Finding::default(),
+            Verdict::Violation(evidence) => Finding::violated(evidence),
+            Verdict::Unknown(reason) => Finding::undecided(reason),
+            Verdict::NotJudged(reason) => Finding::not_judged(reason),
+        }
+    }
+}
+
 /// The result of a checker of histories, in which an operation's id is its number.
 impl IntoFinding for Judgement {
     fn into_finding(self) -> Finding {
@@ -78,8 +92,23 @@ pub fn verdict_of(finding: &Finding) -> Verdict {
     make(pieces.concat())
 }
 
+/// The finding behind a check of a report with this outcome.
+pub fn finding_of(check: &Check, outcome: &Outcome) -> Finding {
+    finding_behind(check.name, &check.verdict, &outcome.findings).into_owned()
+}
+
+/// The known finding that the verdict states. A protocol that has pushed a [`Check`] itself has none, and gets a plain one.
+pub fn finding_behind<'f>(check: &'static str, verdict: &Verdict, known: &'f [Finding]) -> Cow<'f, Finding> {
+    if let Some(finding) = known.iter().find(|finding| finding.check == check && states(verdict, finding)) {
+        return Cow::Borrowed(finding);
+    }
+    let mut finding = verdict.clone().into_finding();
+    finding.check = check;
+    Cow::Owned(finding)
+}
+
 /// Whether `verdict_of(finding) == *verdict`. A sweep asks for every row, so this does not allocate.
-pub(crate) fn states(verdict: &Verdict, finding: &Finding) -> bool {
+fn states(verdict: &Verdict, finding: &Finding) -> bool {
     let (make, pieces) = pieces_of(finding);
     // Comparing empty strings is slow on some processors, and most checks hold.
     let mut pieces = pieces.into_iter().filter(|piece| !piece.is_empty());

@@ -51,7 +51,7 @@ impl Object for Jobs {
     type Request = Request;
     type Response = Response;
 
-    const MODEL: Model = Model::Register;
+    const MODEL: Model = Model::NoHistory;
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {

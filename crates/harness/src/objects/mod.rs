@@ -64,7 +64,7 @@ impl<O: ObjectWithoutHistory> Object for O {
     type Request = <O as ObjectWithoutHistory>::Request;
     type Response = <O as ObjectWithoutHistory>::Response;
 
-    const MODEL: Model = Model::Register;
+    const MODEL: Model = Model::NoHistory;
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(number: u64, operation: &ClientOperation) -> Result<Self::Request, String> {
@@ -89,7 +89,7 @@ impl Object for () {
     type Request = ();
     type Response = ();
 
-    const MODEL: Model = Model::Register;
+    const MODEL: Model = Model::NoHistory;
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, _: &ClientOperation) -> Result<(), String> {

@@ -1,9 +1,9 @@
 //! The checks of one run as a sweep keeps, compares and stores them.
 
 use quorate_check::Verdict;
-use quorate_harness::compat::verdict_text::finding_behind;
 use quorate_harness::hosted::intern;
-use quorate_harness::judge::{Finding, Status, verdict_of};
+use quorate_harness::judge::{Finding, Status, finding_behind, verdict_of};
+use quorate_harness::stored;
 use serde_json::{Value, json};
 
 /// Both lists have one entry for each check.
@@ -58,14 +58,21 @@ impl Checks {
     }
 
     pub(super) fn from_json(stored: &Value) -> Option<Checks> {
-        let (mut verdicts, mut known) = (Vec::new(), Vec::new());
+        let (mut verdicts, mut findings) = (Vec::new(), Vec::new());
         for check in stored.as_array()? {
             let name = intern(check[0].as_str()?);
-            let finding = parse_finding(name, &check[3]);
-            verdicts.push((name, finding.as_ref().map(verdict_of).or_else(|| parse_verdict(check))?));
-            known.extend(finding);
+            let (verdict, finding) = match parse_finding(name, &check[3]) {
+                Some(finding) => (verdict_of(&finding), finding),
+                None => {
+                    let verdict = parse_verdict(check)?;
+                    let finding = stored::read_verdict(name, &verdict);
+                    (verdict, finding)
+                }
+            };
+            verdicts.push((name, verdict));
+            findings.push(finding);
         }
-        Some(Checks::new(verdicts, &known))
+        Some(Checks { verdicts, findings })
     }
 }
 

@@ -220,14 +220,15 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_goes_before_the_words_of_its_verdict_until_a_caller_edits_them() {
+    fn a_finding_goes_before_the_words_of_its_verdict() {
         let finding = Finding::not_judged(format!("{}a quote", quorate_harness::judge::verdict::WORDING.unpromised));
         let mut result = run(1, &[("", Verdict::NotJudged(finding.reason.clone()))]);
         result.findings.push(finding);
         let mut tallies = CheckTallies::default();
         tallies.add_run(&result);
         assert!(!tallies.is_unpromised(""));
-        result.checks[0].1 = quorate_harness::judge::not_promised(&Verdict::Violation("lost".into()), "wiped");
+        result.findings[0] = Finding::violated("lost").unless(Some("wiped"));
+        result.checks[0].1 = quorate_harness::judge::verdict_of(&result.findings[0]);
         tallies.add_run(&result);
         assert!(tallies.is_unpromised(""));
     }

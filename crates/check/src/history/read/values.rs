@@ -76,9 +76,13 @@ impl ValueReader<'_> {
             Model::Mutex => serde_json::from_str(json)
                 .map(Init::Held)
                 .map_err(|_| error("true if the mutex is held, otherwise false or null")),
-            Model::ListAppend | Model::UniqueIds | Model::Broadcast | Model::OwnedMutex | Model::Log | Model::Echo => {
-                Err(error("null"))
-            }
+            Model::ListAppend
+            | Model::UniqueIds
+            | Model::Broadcast
+            | Model::OwnedMutex
+            | Model::Log
+            | Model::Echo
+            | Model::NoHistory => Err(error("null")),
         }
     }
 

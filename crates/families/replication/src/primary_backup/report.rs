@@ -56,7 +56,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         let operation_ids: Vec<u32> = operations.iter().map(|operation| operation.0).collect();
         durable::lost_writes(&writes, &operation_ids).len()
     });
-    let nothing_lost = judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)).into_finding();
+    let nothing_lost = judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone));
     let reason = first_failover.map(|end| format!("asynchronous mode may lose writes in a failover, and the first was at {end}"));
     // A counter's lower bound includes every acknowledged addition.
     let reason_for_counter = reason.as_deref().filter(|_| object == Object::Counter);

@@ -1,15 +1,12 @@
-//! Recovers a finding from the words of a [`Verdict`], which has only four variants and a text. Bare verdicts come from the
-//! protocols and stored sweeps of earlier releases, and from callers of released functions, who may also edit a list of checks.
+//! Recovers a finding from the words of a [`Verdict`]. The oldest stored sweeps have nothing else.
 
-use crate::judge::verdict::{IntoFinding, WORDING, Wording, states};
-use crate::registry::Check;
+use crate::judge::IntoFinding;
+use crate::judge::verdict::Wording;
 use quorate_check::Verdict;
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::outcome::Outcome;
-use std::borrow::Cow;
 
-/// Files and other people's protocols contain these words, so they never change.
-const RELEASED: Wording = Wording {
+/// Files contain these words, so they never change.
+const STORED: Wording = Wording {
     unpromised: "violated, but not promised because ",
     before_evidence: ": ",
     held_unpromised: "held, but not promised because ",
@@ -17,53 +14,19 @@ const RELEASED: Wording = Wording {
     too_short: "the run is too short: ",
     at_end: "\nwhen it ended: ",
 };
-/// Some protocols continue these words in their own way.
+/// Some protocols continued these words in their own way.
 const VIOLATED: &str = "violated, but ";
 /// A remedy names this key if the clients have to stop.
 const CLIENTS_KEY: &str = "workload.clients";
 
-/// The finding behind a check. If a protocol has written the check itself, its words decide.
-pub fn finding_of(check: &Check, outcome: &Outcome) -> Finding {
-    finding_behind(check.name, &check.verdict, &outcome.findings).into_owned()
-}
-
-/// The known finding that the verdict states, or else the one that its words describe.
-pub fn finding_behind<'f>(check: &'static str, verdict: &Verdict, known: &'f [Finding]) -> Cow<'f, Finding> {
-    let found = known.iter().find(|finding| finding.check == check && states(verdict, finding));
-    found.map_or_else(|| Cow::Owned(read(check, verdict)), Cow::Borrowed)
-}
-
-impl IntoFinding for Verdict {
-    fn into_finding(self) -> Finding {
-        read("", &self)
-    }
-}
-
-impl IntoFinding for Check {
-    fn into_finding(self) -> Finding {
-        read(self.name, &self.verdict)
-    }
-}
-
-/// The status of the finding that a verdict states.
-pub fn status_of(verdict: &Verdict) -> Status {
-    read("", verdict).status
-}
-
-/// Returns the reason and the evidence if the verdict is a violation that [`crate::judge::not_promised`] has excused.
-pub fn unpromised_violation(verdict: &Verdict) -> Option<&str> {
-    let Verdict::NotJudged(text) = verdict else { return None };
-    text.strip_prefix(VIOLATED).or_else(|| text.strip_prefix(WORDING.unpromised))
-}
-
-fn read(check: &'static str, verdict: &Verdict) -> Finding {
-    let wordings = [&WORDING, &RELEASED, &Wording { unpromised: VIOLATED, ..RELEASED }];
-    let (status, reason, evidence) = wordings.iter().find_map(|words| split(verdict, words)).unwrap_or(match verdict {
-        Verdict::Ok => (Status::Held, "", ""),
-        Verdict::Violation(evidence) => (Status::Violated, "", evidence),
-        Verdict::Unknown(reason) => (Status::Undecided, reason, ""),
-        Verdict::NotJudged(reason) => (Status::NotJudged, reason, ""),
-    });
+/// The finding that the words of a stored verdict describe.
+pub fn read_verdict(check: &'static str, verdict: &Verdict) -> Finding {
+    let wordings = [&STORED, &Wording { unpromised: VIOLATED, ..STORED }];
+    let Some((status, reason, evidence)) = wordings.iter().find_map(|words| split(verdict, words)) else {
+        let mut finding = verdict.clone().into_finding();
+        finding.check = check;
+        return finding;
+    };
     let mut finding = Finding::violated(evidence).because(status, reason);
     finding.check = check;
     finding.cases = (status == Status::NothingSeen).then_some(0);
@@ -104,12 +67,12 @@ mod tests {
             seen().unless(Some("a disk lost durable records")),
             Finding::default().because(Status::HeldUnpromised, "links lost messages"),
         ] {
-            assert_eq!(verdict_of(&finding).into_finding(), finding);
+            assert_eq!(read_verdict("", &verdict_of(&finding)), finding);
         }
     }
 
     #[test]
-    fn the_words_of_releases_keep_their_meaning() {
+    fn stored_words_keep_their_meaning() {
         for (verdict, status) in [
             (Verdict::Unknown("the run is too short: why\nwhen it ended: n1 lags".into()), Status::TooShort),
             (Verdict::NotJudged("nothing to judge: why".into()), Status::NothingSeen),
@@ -117,7 +80,7 @@ mod tests {
             (Verdict::NotJudged("violated, but why: n1 lags".into()), Status::Unpromised),
             (Verdict::NotJudged("held, but not promised because why".into()), Status::HeldUnpromised),
         ] {
-            let finding = verdict.into_finding();
+            let finding = read_verdict("", &verdict);
             assert_eq!((finding.status, &*finding.reason), (status, "why"));
         }
     }
