@@ -21,6 +21,7 @@ pub use chart::SweepChart;
 pub use keys::describe_point;
 pub use measure::SweepMeasure;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
+use quorate_scenario::statistics::LatencyScope;
 pub use source::SweepSource;
 pub use table::SweepTable;
 
@@ -43,14 +44,14 @@ pub struct SweepFigureOptions {
 pub fn expected_measure(expectations: &[Expectation]) -> Option<String> {
     expectations.iter().find_map(|expectation| match &expectation.claim {
         claim if claim.metric().is_some_and(MetricRef::is_derived) => Some(format!("expect.{}", expectation.name)),
-        Claim::Compare(Comparison { subject: Subject::Statistic(..), .. }) if expectation.claim.pools_latencies() => {
+        Claim::Compare(Comparison { subject: Subject::Operations(_, LatencyScope::Window), .. }) => {
             Some("window.latency".to_string())
         }
         Claim::Compare(Comparison { subject: Subject::Statistic(statistic, metric), .. }) => {
             Some(format!("{statistic}({})", metric.name))
         }
         Claim::Compare(Comparison { subject: Subject::EachRun(metric), .. }) => Some(metric.name.to_string()),
-        Claim::Compare(Comparison { subject: Subject::Operations(_), .. }) => Some("op.latency".to_string()),
+        Claim::Compare(Comparison { subject: Subject::Operations(..), .. }) => Some("op.latency".to_string()),
         _ => None,
     })
 }

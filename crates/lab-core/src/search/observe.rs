@@ -38,7 +38,7 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
         support => support == Support::Share && *bound == 1.0 && !is_upper_bound,
     };
     let share = |required: f64| Some(Demand::Share(1.0 - required)).filter(|_| required > 0.0);
-    let pooled = subject.pooled().map(|pooled| Demand::Operations(comparison, pooled));
+
     let demand = match subject {
         Subject::EachRun(_) => Some(Demand::EveryRun(claim)),
         Subject::Rate(condition) if is_at_limit(Support::Share) => {
@@ -51,8 +51,7 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
         }
         _ if is_exact => None,
         Subject::Rate(_) => share(if is_upper_bound { 1.0 - bound } else { *bound }),
-        Subject::Operations(_) => pooled,
-        Subject::Statistic(..) if pooled.is_some() => pooled,
+        Subject::Operations(quantile, scope) => Some(Demand::Operations(comparison, (*quantile, *scope))),
         Subject::Statistic(Statistic::Mean, metric) if metric.is_event_rate() && *bound > 0.0 => Some(Demand::Events(comparison)),
         Subject::Statistic(Statistic::Mean, metric) => Some(Demand::Mean(comparison, &metric.name)),
         Subject::Statistic(Statistic::StandardDeviation, metric) => Some(Demand::Deviation(comparison, &metric.name)),

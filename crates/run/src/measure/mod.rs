@@ -111,17 +111,16 @@ impl Measure {
     pub(crate) fn of_expectation(expectation: &Expectation, protocol: Option<&Protocol>) -> Option<Measure> {
         let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { return None };
         let worst = if expectation.claim.is_lower_bound() { Statistic::Min } else { Statistic::Max };
-        let mut measure = match (subject.pooled(), subject) {
-            (Some((quantile, scope)), _) => {
+        let mut measure = match subject {
+            &Subject::Operations(quantile, scope) => {
                 Measure::new(Aggregate::Pooled(quantile, scope), Formula::of_latency(scope), protocol)
             }
-            (_, Subject::Statistic(_, metric)) if metric.is_event_rate() => {
+            Subject::Statistic(_, metric) if metric.is_event_rate() => {
                 Measure { dimension: Dimension::Rate, ..Measure::new(Aggregate::EventRate, Formula::of_metric(metric), protocol) }
             }
-            (_, Subject::Statistic(statistic, metric)) => Measure::of_metric(*statistic, metric, protocol),
-            (_, Subject::EachRun(metric)) => Measure::of_metric(worst, metric, protocol),
-            (_, Subject::Rate(condition)) => Measure::of_rate(condition, protocol),
-            (None, Subject::Operations(_)) => unreachable!("a quantile of operations is pooled"),
+            Subject::Statistic(statistic, metric) => Measure::of_metric(*statistic, metric, protocol),
+            Subject::EachRun(metric) => Measure::of_metric(worst, metric, protocol),
+            Subject::Rate(condition) => Measure::of_rate(condition, protocol),
         };
         measure.is_bounded = true;
         // The bound is a constant by now, so only the text shows where it came from.

@@ -3,6 +3,7 @@
 use super::RunReport;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject};
 use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::statistics::LatencyScope;
 
 impl RunReport<'_> {
     /// Like [`RunReport::failures`], but a missed bound has a sentence where that has only the measured value.
@@ -33,7 +34,7 @@ impl RunReport<'_> {
                     return Some(format!("{name} is {observed}, expected {text}; {name} measures {meaning}"));
                 }
             }
-            (None, Subject::Operations(quantile)) if result.value.is_some_and(f64::is_finite) => {
+            (None, Subject::Operations(quantile, LatencyScope::Run)) if result.value.is_some_and(f64::is_finite) => {
                 format!("the {quantile} of the operations' latencies is {observed}")
             }
             (None, _) => observed.to_string(),

@@ -8,13 +8,13 @@
 //! Likewise, a run in which the condition of a rate is undecided counts against the rate. The exception is a run whose
 //! replicas were still converging because clients sent until its end: it leaves a bound on convergence undecided.
 
-use super::checks::finding_in;
+use super::checks::{finding_in, premature_metric_reason};
 use super::format::{format_metric, format_value};
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Censoring, Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
 use crate::numbers::count_with_noun;
-use crate::statistics::Latencies;
+use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, Status};
 
@@ -69,7 +69,6 @@ impl Claim {
     /// or if only its answers count. `None` for any other claim.
     pub fn contribution_of(&self, run: &impl RunResults) -> Option<[f64; 2]> {
         let Claim::Compare(comparison @ Comparison { subject: Subject::Statistic(..), .. }) = self else { return None };
-        self.metric()?;
         let shown = comparison.value_of(run);
         let may_grow = comparison.censoring(run).is_some_and(|it| it.possible != it.certain && !comparison.accepts(it.possible));
         let of_answers = comparison.value_of_answers(run).filter(|value| comparison.badness(*value) > comparison.badness(shown));
@@ -109,19 +108,20 @@ impl Claim {
         if matches!(self, Claim::Compare(_)) && super::checks::is_cut_short(run) {
             return Some(super::checks::CUT_SHORT);
         }
-        let Claim::Compare(comparison @ Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) =
-            self
-        else {
-            return None;
+        let Claim::Compare(comparison) = self else { return None };
+        let is_missed = || !comparison.accepts(comparison.value_of(run));
+        let metric = match &comparison.subject {
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) if is_missed() => metric,
+            Subject::Operations(_, LatencyScope::Window) if is_missed() => {
+                return premature_metric_reason(comparison.subject.name(), run);
+            }
+            _ => return None,
         };
-        if comparison.accepts(comparison.value_of(run)) {
-            return None;
-        }
         metric.inputs().iter().find_map(|input| match input.check() {
             Some(_) => {
                 run.metric(&input.name).or(run.metric(&metric.name)).is_none().then_some("a check in the condition is undecided")
             }
-            None => crate::expect::checks::premature_metric_reason(&input.name, run),
+            None => premature_metric_reason(&input.name, run),
         })
     }
 
@@ -141,18 +141,16 @@ impl Claim {
                 Subject::Rate(condition) => {
                     condition.premature_reason(run).map_or_else(|| condition.describe_value(run), str::to_string)
                 }
-                Subject::EachRun(metric) | Subject::Statistic(_, metric) if !self.pools_latencies() => {
-                    match comparison.described_value(run) {
-                        Some(value) if metric.is_event_rate() => super::format_rate(value),
-                        _ if metric.is_condition() => metric.describe_inputs(run),
-                        Some(f64::INFINITY) => "never".to_string(),
-                        Some(value) => format_metric(value, metric),
-                        None if metric.is_derived() => {
-                            format!("this run has no {}, which counts as a failure: {}", metric.name, metric.describe_inputs(run))
-                        }
-                        None => format!("this run has no {}, which counts as a failure", metric.name),
+                Subject::EachRun(metric) | Subject::Statistic(_, metric) => match comparison.described_value(run) {
+                    Some(value) if metric.is_event_rate() => super::format_rate(value),
+                    _ if metric.is_condition() => metric.describe_inputs(run),
+                    Some(f64::INFINITY) => "never".to_string(),
+                    Some(value) => format_metric(value, metric),
+                    None if metric.is_derived() => {
+                        format!("this run has no {}, which counts as a failure: {}", metric.name, metric.describe_inputs(run))
                     }
-                }
+                    None => format!("this run has no {}, which counts as a failure", metric.name),
+                },
                 _ => match comparison.described_value(run) {
                     Some(f64::INFINITY) => "never".to_string(),
                     Some(value) => format_value(value, Unit::Seconds),
@@ -201,7 +199,7 @@ impl Comparison {
 
     fn measured(&self, run: &impl RunResults) -> Option<f64> {
         match &self.subject {
-            Subject::EachRun(metric) | Subject::Statistic(_, metric) if self.subject.pooled().is_none() => {
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) => {
                 let value = run.censoring(&metric.name).map(|censoring| censoring.certain).or_else(|| run.metric(&metric.name));
                 value.filter(|value| !value.is_nan())
             }

@@ -103,8 +103,8 @@ pub enum Subject {
     Statistic(Statistic, MetricRef),
     /// The share of the runs in which a condition holds.
     Rate(Box<Claim>),
-    /// A quantile of the latencies of all operations, pooled over the runs.
-    Operations(Quantile),
+    /// A quantile of the latencies of the operations in a scope, pooled over the runs.
+    Operations(Quantile, LatencyScope),
 }
 
 /// Combines the values of several runs.
@@ -178,11 +178,11 @@ impl Claim {
     pub fn metric(&self) -> Option<&MetricRef> {
         match self {
             Claim::Check(_) => None,
-            Claim::Compare(_) if self.pools_latencies() => None,
+
             Claim::Compare(comparison) => match &comparison.subject {
                 Subject::EachRun(metric) | Subject::Statistic(_, metric) => Some(metric),
                 Subject::Rate(condition) => condition.metric(),
-                Subject::Operations(_) => None,
+                Subject::Operations(..) => None,
             },
         }
     }
@@ -200,8 +200,8 @@ impl Claim {
     pub fn is_over_seeds(&self) -> bool {
         let Claim::Compare(Comparison { subject, comparator, .. }) = self else { return false };
         match subject {
-            _ if subject.pooled().is_some() || self.event_rate().is_some() => false,
-            Subject::EachRun(_) | Subject::Operations(_) => false,
+            _ if self.event_rate().is_some() => false,
+            Subject::EachRun(_) | Subject::Operations(..) => false,
             // One run that misses such a bound refutes it.
             Subject::Statistic(Statistic::Max, _) => self.is_lower_bound(),
             Subject::Statistic(Statistic::Min, _) => comparator.is_upper_bound(),
@@ -230,37 +230,20 @@ impl Subject {
         match self {
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.unit,
             Subject::Rate(_) => Unit::Ratio,
-            Subject::Operations(_) => Unit::Seconds,
+            Subject::Operations(..) => Unit::Seconds,
         }
     }
 
-    /// The inverse of [`Subject::pooled_latency`].
     pub fn pooled(&self) -> Option<(Quantile, LatencyScope)> {
-        match self {
-            Subject::Operations(quantile) => Some((*quantile, LatencyScope::Run)),
-            Subject::Statistic(Statistic::Quantile(quantile), metric) if *metric.name == *POOLED_WINDOW_LATENCY => {
-                Some((*quantile, LatencyScope::Window))
-            }
-            _ => None,
-        }
-    }
-
-    /// A latency quantile over the operations of all runs.
-    pub fn pooled_latency(quantile: Quantile, scope: LatencyScope) -> Subject {
-        match scope {
-            LatencyScope::Run => Subject::Operations(quantile),
-            // Stored sweeps and the labels of figures have this name.
-            LatencyScope::Window => {
-                Subject::Statistic(Statistic::Quantile(quantile), MetricRef::metric(POOLED_WINDOW_LATENCY, Unit::Seconds))
-            }
-        }
+        if let Subject::Operations(quantile, scope) = *self { Some((quantile, scope)) } else { None }
     }
 
     pub fn name(&self) -> &str {
         match self {
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => &metric.name,
             Subject::Rate(_) => "rate",
-            Subject::Operations(_) => LATENCY,
+            Subject::Operations(_, LatencyScope::Run) => LATENCY,
+            Subject::Operations(_, LatencyScope::Window) => POOLED_WINDOW_LATENCY,
         }
     }
 }
@@ -268,6 +251,7 @@ impl Subject {
 /// The quantiles of this metric and of `WINDOW_LATENCY` can be pooled over operations.
 pub const LATENCY: &str = "op.latency";
 const WINDOW_LATENCY: &str = "window.latency";
+/// Stored sweeps and messages call a pooled quantile of the window by this name.
 const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
 
 impl Statistic {

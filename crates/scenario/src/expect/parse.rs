@@ -86,7 +86,7 @@ impl<'a> ClaimBuilder<'a> {
             None => Subject::EachRun(self.metric(measured)?),
             Some((Aggregate::Statistic(statistic), inner)) => Subject::Statistic(statistic, self.metric(inner)?),
             Some((Aggregate::Share, condition)) => Subject::Rate(Box::new(self.claim(condition)?)),
-            Some((Aggregate::Pooled(quantile, scope), _)) => Subject::pooled_latency(quantile, scope),
+            Some((Aggregate::Pooled(quantile, scope), _)) => Subject::Operations(quantile, scope),
             Some((Aggregate::EventRate, per_hour)) => Subject::Statistic(Statistic::Mean, self.metric(per_hour)?),
             Some((Aggregate::Combined, _)) => unreachable!("only a measure combines statistics"),
         })
@@ -107,7 +107,7 @@ impl Subject {
     fn has_interval(&self) -> bool {
         matches!(
             self,
-            Subject::Rate(_) | Subject::Operations(_) | Subject::Statistic(Statistic::Mean | Statistic::Quantile(_), _)
+            Subject::Rate(_) | Subject::Operations(..) | Subject::Statistic(Statistic::Mean | Statistic::Quantile(_), _)
         )
     }
 }

@@ -11,7 +11,7 @@ use crate::statistics::Support;
 fn value_range(subject: &Subject) -> (f64, f64) {
     let support = match subject {
         Subject::Rate(_) => Support::Share,
-        Subject::Operations(_) => Support::NonNegative,
+        Subject::Operations(..) => Support::NonNegative,
         Subject::Statistic(Statistic::StandardDeviation, metric) if metric.unit != Unit::Ratio => Support::NonNegative,
         Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.support(),
     };
@@ -78,7 +78,7 @@ impl Comparison {
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => {
                 metrics::is_in_every_run(&metric.name) && !metric.has_period()
             }
-            Subject::Operations(_) => false,
+            Subject::Operations(..) => false,
         };
         let name = self.subject.name();
         (is_in_every_run && always_holds(self.comparator, self.bound, low, high)).then(|| {

@@ -36,7 +36,7 @@ impl Comparison {
     pub(super) fn runs_needed(&self) -> u64 {
         let (below, above) = match &self.subject {
             Subject::Rate(_) => (1.0 - self.bound, self.bound),
-            Subject::Operations(quantile) | Subject::Statistic(Statistic::Quantile(quantile), _) => {
+            Subject::Operations(quantile, _) | Subject::Statistic(Statistic::Quantile(quantile), _) => {
                 (quantile.to_f64(), 1.0 - quantile.to_f64())
             }
             Subject::Statistic(Statistic::StandardDeviation, _) => return 2,

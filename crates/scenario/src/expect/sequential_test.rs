@@ -59,7 +59,7 @@ impl<'p> SequentialTest<'p> {
         let is_upper_bound = comparison.comparator.is_upper_bound();
         match (&comparison.subject, comparison.confidence) {
             (_, _) if comparison.comparator == Comparator::Equal => false,
-            (Subject::Statistic(Statistic::Quantile(quantile), _), Some(level)) if comparison.subject.pooled().is_none() => {
+            (Subject::Statistic(Statistic::Quantile(quantile), _), Some(level)) => {
                 // The fraction of runs that must satisfy the bound: q for an upper bound on the q-quantile, 1 - q for a lower
                 // bound.
                 let share = if is_upper_bound { quantile.to_f64() } else { 1.0 - quantile.to_f64() };
@@ -99,8 +99,8 @@ impl<'p> SequentialTest<'p> {
             Subject::EachRun(_) => return failure,
             _ if comparison.comparator == Comparator::Equal || comparison.confidence.is_some() => return None,
             _ if self.budget < comparison.runs_needed() => return None,
-            Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _) | Subject::Operations(_) => return None,
-            subject if subject.pooled().is_some() => return None,
+            Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _) | Subject::Operations(..) => return None,
+
             Subject::Statistic(statistic, _) => {
                 let rank = match statistic {
                     Statistic::Min => 1,

@@ -1,8 +1,9 @@
 //! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
 
-use super::{Claim, Comparator, Comparison, Derivation, Expectation, MetricRef, Statistic, Subject};
+use super::{Claim, Comparator, Comparison, Derivation, Expectation, MetricRef, POOLED_WINDOW_LATENCY, Statistic, Subject};
 use crate::events::{EventCall, FUNCTIONS};
 use crate::metrics::{Direction, Unit, parse_unit, unit_name};
+use crate::statistics::LatencyScope;
 use quorate_harness::hosted::intern;
 use serde_json::{Value, json};
 
@@ -49,7 +50,10 @@ fn store_claim(claim: &Claim) -> Value {
             json!({ "metric": &*metric.name, "unit": unit_name(metric.unit), "statistic": statistic.to_string() })
         }
         Subject::Rate(condition) => json!({ "rate": store_claim(condition) }),
-        Subject::Operations(quantile) => json!({ "statistic": quantile.to_string() }),
+        Subject::Operations(quantile, LatencyScope::Run) => json!({ "statistic": quantile.to_string() }),
+        Subject::Operations(quantile, LatencyScope::Window) => {
+            json!({ "metric": POOLED_WINDOW_LATENCY, "unit": unit_name(Unit::Seconds), "statistic": quantile.to_string() })
+        }
     };
     if let Some(derivation) = claim.metric().and_then(MetricRef::derivation) {
         store_derivation(derivation, &mut stored);
@@ -72,9 +76,12 @@ fn load_claim(stored: &Value) -> Option<Claim> {
         })
     };
     let subject = match (stored["metric"].as_str(), stored["statistic"].as_str().map(Statistic::from_name)) {
+        (Some(POOLED_WINDOW_LATENCY), Some(Some(Statistic::Quantile(quantile)))) => {
+            Subject::Operations(quantile, LatencyScope::Window)
+        }
         (Some(name), None) => Subject::EachRun(metric(name)?),
         (Some(name), Some(statistic)) => Subject::Statistic(statistic?, metric(name)?),
-        (None, Some(Some(Statistic::Quantile(quantile)))) => Subject::Operations(quantile),
+        (None, Some(Some(Statistic::Quantile(quantile)))) => Subject::Operations(quantile, LatencyScope::Run),
         (None, _) => Subject::Rate(Box::new(load_claim(stored.get("rate")?)?)),
     };
     Some(Claim::Compare(Comparison {

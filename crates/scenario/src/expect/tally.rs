@@ -125,18 +125,20 @@ impl<'p> ExpectationTally<'p> {
     ) -> ExpectationVerdict {
         let (per_run, runs) = (self.judge_each_run(), self.runs as u64);
         let (worst, worst_value) = self.worst.expect("each run has a value for a comparison");
-        let mut estimate = match (&comparison.subject, comparison.subject.pooled()) {
-            (Subject::EachRun(_), _) => return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run },
-            (Subject::Rate(_), _) if self.idle.count == runs => return per_run,
+        let mut estimate = match &comparison.subject {
+            Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run },
+            Subject::Rate(_) if self.idle.count == runs => return per_run,
             // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
-            (Subject::Rate(_), _) => {
+            Subject::Rate(_) => {
                 let mut estimate = comparison.judge_rate(runs - self.idle.count, rule, per_run);
                 self.require_enough_runs(comparison, &mut estimate, rule);
                 return estimate;
             }
-            (_, Some((quantile, scope))) => comparison.judge_operations(quantile, latencies.map(|run| scope.select(run)), runs),
-            (Subject::Statistic(_, metric), None) if metric.is_event_rate() => comparison.judge_events(&self.events),
-            (Subject::Statistic(statistic, metric), None) => {
+            &Subject::Operations(quantile, scope) => {
+                comparison.judge_operations(quantile, latencies.map(|run| scope.select(run)), runs)
+            }
+            Subject::Statistic(_, metric) if metric.is_event_rate() => comparison.judge_events(&self.events),
+            Subject::Statistic(statistic, metric) => {
                 let judge_side = |side: usize| {
                     comparison.judge_statistic(*statistic, metric, values.clone().map(move |sides| sides[side]), rule)
                 };
@@ -146,7 +148,6 @@ impl<'p> ExpectationTally<'p> {
                 }
                 shown
             }
-            (Subject::Operations(_), None) => unreachable!("a quantile of operations is pooled"),
         };
         // A statistic cannot fail only because of runs that were too short to have a value.
         if estimate.standing == VerdictStatus::Failed && per_run.standing == VerdictStatus::Undecided {

@@ -204,7 +204,9 @@ fn run_many(
                 history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
                 out.add_run(&result.to_json(plan))?;
             }
-            stopping.add_run(&result);
+            if flags.fail_fast {
+                stopping.add_run(&result);
+            }
             let is_last = flags.fail_fast && stopping.has_failed_for_good(&result);
             results.add_run(&result).map_err(spill::error)?;
             Ok(stop_if(is_last))

@@ -8,7 +8,7 @@ use crate::sweep::{Finding, Manifest, PointVerdict};
 use quorate_run::run::Unanswered;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use quorate_scenario::metrics::{Trait, Unit};
-use quorate_scenario::statistics::Quantile;
+use quorate_scenario::statistics::{LatencyScope, Quantile};
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Shown {
@@ -156,7 +156,10 @@ impl Shown {
             Shown::Measure(measure) => measure,
             Shown::Expectation(expectation) => {
                 return match comparison(expectation).map(|claim| &claim.subject) {
-                    Some(Subject::Operations(quantile)) => {
+                    Some(subject @ Subject::Operations(quantile, LatencyScope::Window)) => {
+                        (labels::metric_label(subject.name()), Some(statistic_name(Statistic::Quantile(*quantile))))
+                    }
+                    Some(Subject::Operations(quantile, LatencyScope::Run)) => {
                         (labels::LATENCY.to_string(), labels::statistic_label(&quantile.to_string()))
                     }
                     Some(Subject::Statistic(statistic, metric)) => {

@@ -96,7 +96,7 @@ impl<'a> SweepSource<'a> {
         }
         let measure = SweepMeasure::parse(self.manifest, text, self.plan_at)?;
         let subject = match measure.parsed().map(|parsed| (parsed.aggregate, &parsed.inputs[0])) {
-            Some((Aggregate::Pooled(quantile, scope), _)) => Subject::pooled_latency(quantile, scope),
+            Some((Aggregate::Pooled(quantile, scope), _)) => Subject::Operations(quantile, scope),
             Some((Aggregate::EventRate, _)) if measure.source_columns().len() > 1 => {
                 return Err("the points differ in the filter of this rate; divide the count by duration instead"
                     .to_string()

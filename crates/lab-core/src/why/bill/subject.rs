@@ -90,9 +90,9 @@ impl BillSubject {
 
     fn of_claim(plan: &Plan, claim: &Claim) -> Option<BillSubject> {
         let Claim::Compare(Comparison { subject, .. }) = claim else { return None };
-        match (subject, subject.pooled()) {
-            (Subject::Rate(condition), _) => BillSubject::of_claim(plan, condition),
-            (_, Some((quantile, scope))) => Some(BillSubject::new(Source::Operations(scope), Part::At(quantile))),
+        match subject {
+            Subject::Rate(condition) => BillSubject::of_claim(plan, condition),
+            &Subject::Operations(quantile, scope) => Some(BillSubject::new(Source::Operations(scope), Part::At(quantile))),
             _ => claim.inputs().iter().find_map(|metric| BillSubject::of_metric(plan, metric)),
         }
     }
