@@ -19,7 +19,7 @@ use crate::time::{Nanos, Time};
 use crate::timer_storm::TimerStormLimits;
 use crate::wire::ValueSize;
 use crate::workload::{LoadModel, Population, RequestTrace};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -58,18 +58,12 @@ pub struct Settings {
     pub late_timers: BTreeMap<NodeId, Outcomes<Nanos>>,
     /// The nodes among which client populations choose, at random, in turn or for a retry. All nodes if `None`.
     pub contacts: Option<NodeSet>,
-    /// The numbers of the open-loop populations whose clients send one operation at a time. Each arrival goes to a random idle
-    /// client. While all are busy, the arrivals pause.
-    pub one_at_a_time: BTreeSet<u32>,
-    /// The lowest key that a population draws, by the population's number. Default: 0.
-    pub first_keys: BTreeMap<u32, u32>,
-    /// The numbers of the populations whose updates each take a key that no update has had.
-    pub fresh_populations: BTreeSet<u32>,
     /// The fresh keys of planned operations. Those of the populations follow.
     pub planned_fresh_keys: Range<u32>,
     /// Whether the `amount` of each planned update is the value that it writes, or 0 for a fresh value.
     pub amounts_are_values: bool,
-    /// The recorded requests that a population replays, by the population's number.
+    /// The recorded requests that a population replays, by the population's number. They are no part of [`Population`], because a
+    /// trace also counts in a run that leaves its population out: it may give all values their usual size, for example.
     pub request_traces: BTreeMap<u32, Arc<RequestTrace>>,
     /// The bodies of the requests that the workload spells out, in JSON. Only the protocol reads them.
     pub request_bodies: Arc<[String]>,
@@ -142,11 +136,6 @@ impl Settings {
     /// The queries of [`Settings::event_queries`].
     pub fn queries(&self) -> &[Query] {
         self.event_queries.as_ref().map_or(&[], |asked| &asked.queries)
-    }
-
-    /// The lowest key that the population draws.
-    pub fn first_key(&self, population: &Population) -> u32 {
-        self.first_keys.get(&population.number).copied().unwrap_or(0)
     }
 
     /// The trace that the population replays. A population with a list of operations has none.

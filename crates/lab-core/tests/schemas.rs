@@ -10,7 +10,7 @@ use quorate_run::describe::{Template, template_from};
 use quorate_run::schedule::{ScheduleScope, write_out};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::{warnings, with_defaults};
-use quorate_scenario::stored::schema_1::{draws_choice, draws_option};
+use quorate_scenario::stored::schema_1::draws_option;
 use serde_json::Value as Json;
 
 #[derive(Clone, Copy, PartialEq, Choice)]
@@ -161,10 +161,13 @@ fn schema_1_draws_the_same_options_as_ever() {
         for field in protocol.options.iter().filter(|field| draws_option(protocol.family, field.name)) {
             names.push(field.name.to_string());
             if let OptionType::Choice { choices, .. } = field.kind {
-                let drawn = choices.iter().filter(|choice| draws_choice(protocol.family, field.name, choice.name));
-                names.extend(drawn.map(|choice| format!("{}={}", field.name, choice.name)));
+                names.extend(choices.iter().map(|choice| format!("{}={}", field.name, choice.name)));
             }
         }
-        assert_eq!(names.join(" "), line, "list exactly the new options and choices in crates/scenario/src/stored/schema_1.rs");
+        assert_eq!(
+            names.join(" "),
+            line,
+            "list exactly the new options in crates/scenario/src/stored/schema_1.rs; schema 1 must draw no new choice either"
+        );
     }
 }

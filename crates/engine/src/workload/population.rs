@@ -23,8 +23,15 @@ pub struct Population {
     /// Maximum number of operations per client; `None`: no limit.
     pub operations: Option<u32>,
     pub load_model: LoadModel,
+    /// Whether the clients of an open loop send one operation at a time. Each arrival then goes to a random idle client. While all
+    /// are busy, the arrivals pause.
+    pub is_one_at_a_time: bool,
     pub mix: OperationMix,
     pub keys: KeyDistribution,
+    /// The lowest key that clients draw.
+    pub first_key: u32,
+    /// Whether each update takes a key that no update has had.
+    pub has_fresh_keys: bool,
     pub replica_choice: ReplicaChoice,
     /// How long a client waits for an operation, including retries, before its outcome counts as unknown. `None`: until the end
     /// of the run.
@@ -44,8 +51,11 @@ impl Population {
             until: Time(u64::MAX),
             operations: None,
             load_model,
+            is_one_at_a_time: false,
             mix: OperationMix::READS_AND_UPDATES,
             keys: KeyDistribution::Uniform { keys: 1 },
+            first_key: 0,
+            has_fresh_keys: false,
             replica_choice: ReplicaChoice::Home,
             timeout: None,
             retries: None,

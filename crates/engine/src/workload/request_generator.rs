@@ -37,8 +37,6 @@ pub(crate) struct RequestGenerator {
     node_count: u32,
     /// The replicas among which clients choose. Not empty.
     contacts: NodeSet,
-    /// The lowest key that clients draw.
-    first_key: u32,
     pub(crate) trace: Option<Arc<RequestTrace>>,
 }
 
@@ -64,7 +62,6 @@ impl RequestGenerator {
             interval_sampler,
             node_count: run.nodes,
             contacts,
-            first_key: run.settings.first_key(population),
             trace: run.settings.request_trace(population).cloned(),
             population: population.clone(),
         }
@@ -195,7 +192,7 @@ impl RequestGenerator {
             KeyDistribution::Uniform { keys } => Draw(draw).below(u64::from(*keys)) as u32,
             KeyDistribution::Zipf(zipf) => zipf.key(draw),
         };
-        self.first_key.wrapping_add(index)
+        self.population.first_key.wrapping_add(index)
     }
 
     /// The first replica to contact for the client's operation `sequence`. `preferred_replica` is used only by

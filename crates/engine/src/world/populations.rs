@@ -29,7 +29,7 @@ pub(crate) struct PopulationState {
     operations_left: Option<u64>,
     /// The token bucket of the retry budget, in fixed point: one retry costs 2^64.
     retry_tokens: u128,
-    /// `None` unless the clients send [one operation at a time](crate::setup::Settings::one_at_a_time).
+    /// `None` unless the clients send [one operation at a time](crate::workload::Population::is_one_at_a_time).
     pool: Option<ClientPool>,
 }
 
@@ -105,15 +105,14 @@ pub(super) fn build_populations<R>(
         let generator = RequestGenerator::new(population, streams, run);
         let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
         let operations_left = limit.into_iter().chain(generator.trace.as_ref().map(|trace| u64::from(trace.row_count))).min();
-        let is_pooled =
-            matches!(population.load_model, LoadModel::Open { .. }) && run.settings.one_at_a_time.contains(&population.number);
+        let is_pooled = matches!(population.load_model, LoadModel::Open { .. }) && population.is_one_at_a_time;
         states.push(PopulationState {
             pool: is_pooled.then(|| ClientPool { idle: (first_client..clients.len() as u32).collect(), is_stalled: false }),
             generator,
             first_client,
             arrival_count: 0,
             started_count: 0,
-            fresh_key_count: run.settings.fresh_populations.contains(&population.number).then_some(0),
+            fresh_key_count: population.has_fresh_keys.then_some(0),
             operations_left,
             retry_tokens: RETRY_TOKENS_MAX,
         });

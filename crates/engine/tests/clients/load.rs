@@ -265,7 +265,7 @@ fn a_pool_keeps_its_rate_until_all_clients_are_busy() {
         let population =
             Population { until: Time(SECOND), timeout: Some(timeout_ms * MILLISECOND), ..open_loop(3, constant_ms(10)) };
         let mut setup = cluster_setup(2, 1, vec![population]);
-        setup.settings.one_at_a_time.insert(0);
+        setup.populations[0].is_one_at_a_time = true;
         // The replicas never respond, so each operation lasts until its timeout.
         let operations = run_checked(&setup, &Config { silent: vec![0, 1], ..Config::default() }).outcome.operations;
         for client in 0..3 {

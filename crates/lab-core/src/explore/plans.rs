@@ -13,7 +13,7 @@ use quorate_harness::retransmission::ADAPTIVE_RESEND;
 use quorate_harness::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_run::run::RunFailure;
 use quorate_run::schedule::{rebuild, with_listed_operations};
-use quorate_scenario::plan::{FaultAction, FaultEntry, OperationEntry, Plan, Schedule};
+use quorate_scenario::plan::{FaultAction, FaultEntry, KeyChoice, OperationEntry, Plan, Schedule};
 use quorate_scenario::text::explore::UNSET;
 use std::sync::Arc;
 
@@ -125,7 +125,15 @@ fn to_fault_entry(ScheduledFault { at, fault, .. }: &ScheduledFault) -> FaultEnt
 }
 
 pub(super) fn to_operation_entry(ScheduledOperation { at, to, ask, timeout, .. }: &ScheduledOperation) -> OperationEntry {
-    OperationEntry { at: *at, from: NodeSet::one(*to), count: 1, every: None, timeout: *timeout, ask: ask.clone() }
+    OperationEntry {
+        at: *at,
+        from: NodeSet::one(*to),
+        count: 1,
+        every: None,
+        timeout: *timeout,
+        ask: ask.clone(),
+        key_choice: KeyChoice::Given,
+    }
 }
 
 /// The searched scenario with its own times, in which no client starts more operations than a path may have.

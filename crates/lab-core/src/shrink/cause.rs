@@ -170,7 +170,7 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
     remove_idle_clients(&mut explicit);
     let with_clients = |base: &Plan| {
         let mut base = Plan { populations: plan.populations.clone(), ..base.clone() };
-        base.settings.first_keys.clone_from(&plan.settings.first_keys);
+        base.settings.planned_fresh_keys.clone_from(&plan.settings.planned_fresh_keys);
         base.settings.request_traces.clone_from(&plan.settings.request_traces);
         with_margins(base, plan.window_margins())
     };

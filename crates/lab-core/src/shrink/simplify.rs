@@ -17,7 +17,7 @@ use quorate_scenario::arithmetic::NameResolver;
 use quorate_scenario::document;
 use quorate_scenario::draw::DrawnValue;
 use quorate_scenario::expect::{Claim, DURATION, Expectation, MetricRef};
-use quorate_scenario::plan::{Ci, NetworkPlan, Plan, PlanScope, PopulationEntry};
+use quorate_scenario::plan::{Ci, KeyChoice, NetworkPlan, Plan, PlanScope, PopulationEntry};
 use quorate_scenario::resolved::option_json;
 use quorate_scenario::text::NO_BACKOFF;
 use serde_json::Value;
@@ -229,21 +229,25 @@ fn merge_clients(plan: &mut Plan) {
     plan.populations = vec![PopulationEntry { name: None, odds: Probability::always(), population }];
 }
 
-/// Renumbers the keys used by operations as 0, 1, 2, …, preserving their order.
+/// Renumbers the keys used by operations as 0, 1, 2, …, preserving their order. All added keys become one further key, and so do
+/// all fresh ones.
 fn renumber_keys(plan: &mut Plan) {
     let mut keys = ChunkSet::new();
-    for_each_key(plan, &mut |key: &mut u32| {
-        keys.insert(*key);
+    for_each_key(plan, &mut |choice, key| {
+        keys.insert((choice, *key));
     });
-    let numbers: ChunkMap<u32, u32> = keys.into_iter().zip(0..).collect();
-    for_each_key(plan, &mut |key: &mut u32| *key = numbers[&*key]);
+    let numbers: ChunkMap<(KeyChoice, u32), u32> = keys.into_iter().zip(0..).collect();
+    for_each_key(plan, &mut |choice, key| *key = numbers[&(choice, *key)]);
+    plan.asks.iter_mut().for_each(|entry| entry.key_choice = KeyChoice::Given);
 }
 
-fn for_each_key(plan: &mut Plan, change: &mut impl FnMut(&mut u32)) {
-    plan.asks.iter_mut().for_each(|entry| for_each_key_in(&mut entry.ask, change));
+fn for_each_key(plan: &mut Plan, change: &mut impl FnMut(KeyChoice, &mut u32)) {
+    plan.asks.iter_mut().for_each(|entry| for_each_key_in(&mut entry.ask, &mut |key| change(entry.key_choice, key)));
     for entry in &mut plan.populations {
         if let LoadModel::Listed { operations } = &mut entry.population.load_model {
-            operations.iter_mut().for_each(|listed| for_each_key_in(&mut listed.operation, change));
+            operations
+                .iter_mut()
+                .for_each(|listed| for_each_key_in(&mut listed.operation, &mut |key| change(KeyChoice::Given, key)));
         }
     }
 }

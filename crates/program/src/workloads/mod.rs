@@ -245,8 +245,8 @@ fn stride(job: &Job<'_>) -> u64 {
     }
     let generated = job.setup.populations.iter().map(|population| match (&population.load_model, &population.keys) {
         (LoadModel::Listed { operations }, _) => operations.iter().map(|listed| highest(&listed.operation)).max().unwrap_or(0),
-        (_, KeyDistribution::Uniform { keys }) => job.setup.settings.first_key(population) + (keys - 1),
-        (_, KeyDistribution::Zipf(zipf)) => job.setup.settings.first_key(population) + (zipf.keys() - 1),
+        (_, KeyDistribution::Uniform { keys }) => population.first_key + (keys - 1),
+        (_, KeyDistribution::Zipf(zipf)) => population.first_key + (zipf.keys() - 1),
     });
     let recorded = job.setup.settings.request_traces.values().flat_map(|trace| trace.keys.iter().copied());
     let highest = generated.chain(recorded).chain(job.workload.iter().map(|planned| highest(&planned.ask))).max().unwrap_or(0);

@@ -1,7 +1,7 @@
 //! Spells out the requests that a program's clients have drawn, so that each keeps its values when others are removed.
 
 use quorate_engine::workload::ClientOperation;
-use quorate_scenario::plan::Plan;
+use quorate_scenario::plan::{KeyChoice, Plan};
 use serde_json::Value;
 
 /// Adds bodies to those of a plan. The plan must be rebuilt afterwards.
@@ -24,7 +24,7 @@ impl Bodies {
     /// Gives each entry of the plan that stands for one update its body. `sent` has the body of each operation of the run.
     pub(super) fn assign_planned(&mut self, plan: &mut Plan, sent: &Value) {
         let mut is_taken = vec![false; plan.workload.len()];
-        for entry in plan.asks.iter_mut().filter(|entry| entry.ask.is_update()) {
+        for entry in plan.asks.iter_mut().filter(|entry| entry.ask.is_update() && entry.key_choice == KeyChoice::Given) {
             let is_single = entry.count == 1 && entry.from.len() == 1;
             let is_its = |number: &usize| {
                 let planned = &plan.workload[*number];

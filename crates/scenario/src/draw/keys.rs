@@ -80,8 +80,8 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     }
     let paths: Vec<String> = generating_populations(plan).map(|(index, _)| format!("workload.clients[{index}].keys")).collect();
     // Ranges of keys that lie side by side would come to overlap.
-    let has_ranges = plan.settings.first_keys.values().any(|first| *first > 0);
-    if !paths.is_empty() && !has_ranges && plan.settings.fresh_populations.is_empty() {
+    let has_ranges = plan.populations.iter().any(|entry| entry.population.first_key > 0);
+    if !paths.is_empty() && !has_ranges && !plan.has_clients_with_fresh_keys() {
         keys.push(DrawableKey { paths, ..key(KEYS.to_string(), Kind::Keys, true) });
     }
     keys
@@ -189,9 +189,7 @@ fn draw_option(dice: &mut Dice, field: &Field, value: &OptionValue, plan: &Plan)
     match (field.kind, value) {
         (OptionType::Flag { .. }, Flag(is_set)) => Flag(!is_set),
         (OptionType::Choice { choices, .. }, _) => {
-            let is_offered =
-                |name: &&str| plan.schema != Schema::One || schema_1::draws_choice(plan.protocol.family, field.name, name);
-            let names: Vec<&str> = choices.iter().map(|choice| choice.name).filter(is_offered).collect();
+            let names: Vec<&str> = choices.iter().map(|choice| choice.name).collect();
             Choice(dice.pick::<&str>(&names))
         }
         (OptionType::Integer { low, high, .. }, Integer(number)) => {

@@ -12,7 +12,6 @@ use crate::resolved::option_json;
 use crate::text::Errors;
 use crate::text::edit::{EditableKey, edit_plan};
 use quorate_engine::Roles;
-use quorate_engine::setup::Settings;
 use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
@@ -123,7 +122,7 @@ impl Template {
         let edited = match &stage.plan {
             Err(errors) if stage.layout.is_none() && !may_be_mended(errors) => return None,
             // New fresh keys would begin above the keys of the clients.
-            Ok(plan) if !has_recording(plan) && writes_alike(&plan.settings, &base.settings) => {
+            Ok(plan) if !has_recording(plan) && writes_alike(plan, base) => {
                 edit_plan(plan.clone(), &direct).filter(|edited| layout(edited) == layout(plan))
             }
             _ => None,
@@ -183,10 +182,13 @@ fn option_path(plan: &Plan, option: &str) -> Vec<Step> {
     document::parse_path(&plan.option_key(option))
 }
 
-fn writes_alike(one: &Settings, other: &Settings) -> bool {
-    one.fresh_populations == other.fresh_populations
-        && one.planned_fresh_keys == other.planned_fresh_keys
-        && one.amounts_are_values == other.amounts_are_values
+fn writes_alike(one: &Plan, other: &Plan) -> bool {
+    fn fresh_populations(plan: &Plan) -> impl Iterator<Item = u32> {
+        plan.populations.iter().filter(|entry| entry.population.has_fresh_keys).map(|entry| entry.population.number)
+    }
+    fresh_populations(one).eq(fresh_populations(other))
+        && one.settings.planned_fresh_keys == other.settings.planned_fresh_keys
+        && one.settings.amounts_are_values == other.settings.amounts_are_values
 }
 
 fn has_recording(plan: &Plan) -> bool {

@@ -1,39 +1,51 @@
-//! [`OperationEntry`](crate::plan::OperationEntry) has one key for all its operations. In a plan whose planned updates take fresh
-//! keys, the two highest keys therefore stand for the words `"fresh"` and `"added"`.
+//! The keys of planned operations that a scenario writes as `"fresh"` or `"added"`.
 
-use quorate_engine::setup::Settings;
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
 
-pub(crate) const FRESH: u32 = u32::MAX;
-pub(crate) const ADDED: u32 = u32::MAX - 1;
+/// The highest key that a scenario may give beside fresh ones. Higher keys do not move the start of fresh keys, or of those of a
+/// trace.
+pub(crate) const GIVEN_KEY_MAX: u32 = u32::MAX - 2;
 
-pub(crate) fn word_for(key: u32, settings: &Settings) -> Option<&'static str> {
-    match key {
-        _ if settings.planned_fresh_keys.is_empty() => None,
-        FRESH => Some("fresh"),
-        ADDED => Some("added"),
-        _ => None,
+/// How the operations of an [`OperationEntry`](super::OperationEntry) get their keys.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum KeyChoice {
+    /// All have the key of the entry's operation, if that has one.
+    Given,
+    /// A read takes the fresh key that was added last. The n-th removal takes the n-th, or the last one if no more have been added
+    /// yet.
+    Added,
+    /// Each update takes a key that no update has had.
+    Fresh,
+}
+
+impl KeyChoice {
+    /// What a scenario writes instead of a number.
+    pub(crate) fn word(self) -> Option<&'static str> {
+        match self {
+            KeyChoice::Given => None,
+            KeyChoice::Added => Some("added"),
+            KeyChoice::Fresh => Some("fresh"),
+        }
     }
 }
 
-/// Replaces the words in operations that are sorted by time. A read takes the key that was added last. The n-th removal takes the
-/// n-th key, or the last one if no more have been added yet.
-pub(crate) fn assign(operations: &mut [ScheduledOperation], settings: &Settings) {
-    let Some(first) = settings.planned_fresh_keys.clone().next() else { return };
+/// Chooses the keys of operations that are sorted by time. Fresh keys begin at `first`.
+pub(crate) fn assign(mut operations: Vec<(ScheduledOperation, KeyChoice)>, first: u32) -> Vec<ScheduledOperation> {
     let (mut next_added, mut next_removed) = (first, first);
-    for operation in operations {
+    for (operation, choice) in &mut operations {
         let latest = next_added.saturating_sub(1).max(first);
-        match &mut operation.ask {
-            ClientOperation::Update { key: key @ FRESH, .. } => {
+        match (*choice, &mut operation.ask) {
+            (KeyChoice::Fresh, ClientOperation::Update { key, .. }) => {
                 *key = next_added;
                 next_added += 1;
             }
-            ClientOperation::Remove { key: key @ ADDED, .. } | ClientOperation::Clear { key: key @ ADDED } => {
+            (KeyChoice::Added, ClientOperation::Remove { key, .. } | ClientOperation::Clear { key }) => {
                 *key = next_removed.min(latest);
                 next_removed = next_added.min(next_removed + 1);
             }
-            ClientOperation::Read { key: key @ ADDED } => *key = latest,
+            (KeyChoice::Added, ClientOperation::Read { key }) => *key = latest,
             _ => {}
         }
     }
+    operations.into_iter().map(|(operation, _)| operation).collect()
 }

@@ -31,6 +31,7 @@ pub(crate) use engine_network::{InvalidLinks, LINKS_MAX, engine_network};
 pub(crate) use fault_times::{FaultRanges, TimelineEvent};
 pub use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};
+pub use fresh_keys::KeyChoice;
 pub(crate) use measures::default_interval;
 pub(crate) use memo::Memo;
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
@@ -186,8 +187,9 @@ pub struct OperationEntry {
     pub every: Option<Nanos>,
     /// Time after which a client gives up.
     pub timeout: Option<Nanos>,
-    /// The operation to request.
+    /// The operation to request. Its key counts only if it is [given](KeyChoice::Given).
     pub ask: ClientOperation,
+    pub key_choice: KeyChoice,
 }
 
 /// A recorded editing session to replay.
@@ -377,6 +379,10 @@ impl Plan {
         let is_listed =
             |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
         !self.settings.request_bodies.is_empty() && self.populations.iter().all(is_listed)
+    }
+
+    pub(crate) fn has_clients_with_fresh_keys(&self) -> bool {
+        self.populations.iter().any(|entry| entry.population.has_fresh_keys)
     }
 
     /// Whether the program is asked for a state that must converge.

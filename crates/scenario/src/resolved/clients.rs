@@ -25,7 +25,7 @@ pub(super) fn population_json(entry: &PopulationEntry, settings: &Settings, bodi
             table.with("sends", operations.iter().map(|listed| listed_operation_json(listed, bodies)).collect::<Vec<_>>())
         }
         load_model => with_generator_keys(table, population, load_model, settings)
-            .with_some("one-at-a-time", settings.one_at_a_time.contains(&population.number).then_some(true)),
+            .with_some("one-at-a-time", population.is_one_at_a_time.then_some(true)),
     };
     table.with_section(&CLIENTS, population).into()
 }
@@ -46,8 +46,7 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         LoadModel::Closed { think_time } => table.with("think", random_duration_json(think_time)),
         LoadModel::Listed { .. } => table,
     };
-    let is_fresh = settings.fresh_populations.contains(&population.number);
-    let keys = if is_fresh { "fresh".into() } else { keys_json(&population.keys, settings.first_key(population)) };
+    let keys = if population.has_fresh_keys { "fresh".into() } else { keys_json(&population.keys, population.first_key) };
     table
         .with_some("trace", trace.map(|trace| trace_json(trace)))
         .with_some("mix", trace.is_none_or(|trace| trace.operations.is_empty()).then(|| (MIX.write)(&population.mix)))

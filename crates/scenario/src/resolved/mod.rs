@@ -11,7 +11,7 @@ mod steering;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::{Draws, OperationEntry, Plan, fresh_keys};
+use crate::plan::{Draws, OperationEntry, Plan};
 use crate::text::divisions::needs_lists;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
@@ -278,7 +278,7 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 
 fn workload_json(plan: &Plan) -> JsonTable {
     let (bodies, settings) = (&plan.request_bodies(), &plan.settings);
-    let has_fresh_keys = !settings.planned_fresh_keys.is_empty() || !settings.fresh_populations.is_empty();
+    let has_fresh_keys = !settings.planned_fresh_keys.is_empty() || plan.has_clients_with_fresh_keys();
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
         plan.asks
             .iter()
@@ -304,7 +304,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
 
 /// Serializes an entry of `[workload]`. Most of the keys depend on the kind of operation.
 fn operation_json(entry: &OperationEntry, bodies: &[Value], settings: &Settings) -> Value {
-    let key_json = |key: &u32| fresh_keys::word_for(*key, settings).map_or(Value::from(*key), Value::from);
+    let key_json = |key: &u32| entry.key_choice.word().map_or(Value::from(*key), Value::from);
     let table = JsonTable::default()
         .with("at", format_duration(entry.at.0))
         .with("from", nodes_json(&entry.from))

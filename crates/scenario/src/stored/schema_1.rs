@@ -1,4 +1,4 @@
-//! The options and choices that files with `schema = 1` do not draw, so that each of their seeds keeps its run.
+//! The options that files with `schema = 1` do not draw, so that each of their seeds keeps its run.
 
 /// The options of each family. A copy of a protocol keeps its family, and so draws like the original.
 const UNDRAWN_OPTIONS: &[(&str, &[&str])] = &[
@@ -42,15 +42,7 @@ const UNDRAWN_OPTIONS: &[(&str, &[&str])] = &[
     ("workflows", &["adaptive-resend", "release-locks"]),
 ];
 
-/// Each entry has a family, an option and one of its choices.
-const UNDRAWN_CHOICES: &[(&str, &str, &str)] = &[];
-
 /// Whether `draw` includes the option by default.
 pub fn draws_option(family: &str, option: &str) -> bool {
     !UNDRAWN_OPTIONS.iter().any(|(other, options)| *other == family && options.contains(&option))
-}
-
-/// Whether `draw` includes the choice by default.
-pub fn draws_choice(family: &str, option: &str, choice: &str) -> bool {
-    !UNDRAWN_CHOICES.contains(&(family, option, choice))
 }

@@ -26,7 +26,7 @@ use quorate_engine::wire::Wire;
 use quorate_engine::workload::{
     Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RequestTrace, Zipf,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Maximum number of clients per entry.
@@ -38,16 +38,9 @@ const TRANSACTION_LENGTH_MAX: u32 = 1_000;
 /// Maximum Zipf exponent. With a higher skew, nearly all operations would use the first register.
 const SKEW_MAX: f64 = 100.0;
 
-/// What a [`Population`] has no field for, by the population's number.
-#[derive(Default)]
-pub(crate) struct PopulationSettings {
-    pub(super) first_keys: BTreeMap<u32, u32>,
-    pub(super) fresh: BTreeSet<u32>,
-    pub(super) traces: BTreeMap<u32, Arc<RequestTrace>>,
-}
-
 /// Parses the entries in file order and adds their estimated operations to `total`. `client_rtt` is the mean round-trip time
-/// between a client and its home, the replica nearest to it. `others` is the rest of the workload.
+/// between a client and its home, the replica nearest to it. `others` is the rest of the workload. Also returns the traces, by
+/// the numbers of their populations.
 pub(super) fn parse_clients(
     workload: &SpannedValue<'_>,
     cluster: &Cluster<'_>,
@@ -56,8 +49,8 @@ pub(super) fn parse_clients(
     client_rtt: Nanos,
     total: &mut OperationCount,
     problems: &mut Problems,
-) -> (Vec<PopulationEntry>, PopulationSettings) {
-    let (mut entries, mut settings) = (Vec::new(), PopulationSettings::default());
+) -> (Vec<PopulationEntry>, BTreeMap<u32, Arc<RequestTrace>>) {
+    let mut entries = Vec::new();
     let mut used_numbers = ChunkSet::new();
     let (mut traces, mut highest_key) = (Vec::new(), highest_planned_key(&others.planned_operations));
     // The requests under `workload.trace` stand for a last entry with only that key.
@@ -72,12 +65,11 @@ pub(super) fn parse_clients(
             let trace = value.get("trace").filter(|_| value.get("sends").is_none());
             let trace = trace.map(|trace| parse_trace(&trace, is_timed)).transpose()?;
             let rows = trace.as_ref().map(|parsed| &*parsed.trace);
-            let entry = parse_entry(&value, index, rows, cluster, others.contacts.as_ref(), run_duration, &used_numbers)?;
+            let mut entry = parse_entry(&value, index, rows, cluster, others.contacts.as_ref(), run_duration, &used_numbers)?;
             total.add(&value, cluster, estimate_operations(&entry.population, rows, client_rtt))?;
-            let first_key = value.optional("keys", parse_first_key)?.filter(|first_key| *first_key > 0);
-            settings.first_keys.extend(first_key.map(|first_key| (entry.population.number, first_key)));
+            entry.population.first_key = value.optional("keys", parse_first_key)?.unwrap_or(0);
             if rows.is_none_or(|rows| rows.keys.is_empty()) {
-                highest_key = highest_key.max(highest_drawn_key(&entry, first_key.unwrap_or(0)));
+                highest_key = highest_key.max(highest_drawn_key(&entry.population));
             }
             traces.extend(trace.map(|trace| (entry.population.number, trace)));
             Ok(entry)
@@ -87,23 +79,18 @@ pub(super) fn parse_clients(
             entries.push(entry);
         }
     }
-    if problems.record(number_keys(&mut traces, highest_key)).is_some() {
-        settings
-            .traces
-            .extend(traces.into_iter().filter_map(|(number, parsed)| Some((number, problems.record(parsed.finish())?))));
+    if problems.record(number_keys(&mut traces, highest_key)).is_none() {
+        return (entries, BTreeMap::new());
     }
-    (entries, settings)
+    let traces = traces.into_iter().filter_map(|(number, parsed)| Some((number, problems.record(parsed.finish())?)));
+    (entries, traces.collect())
 }
 
-/// The numbers of the populations that set `one-at-a-time`. `entries` is the result of [`parse_clients`].
-pub(super) fn parse_one_at_a_time(
-    workload: &SpannedValue<'_>,
-    entries: &[PopulationEntry],
-    problems: &mut Problems,
-) -> BTreeSet<u32> {
+/// Reads `one-at-a-time` into `entries`, which are the result of [`parse_clients`].
+pub(super) fn parse_one_at_a_time(workload: &SpannedValue<'_>, entries: &mut [PopulationEntry], problems: &mut Problems) {
     let parse = |flag: &SpannedValue<'_>, population: &Population| match (flag.boolean()?, &population.load_model) {
-        (false, _) => Ok(None),
-        (true, LoadModel::Open { .. }) if population.operations.is_none() => Ok(Some(population.number)),
+        (false, _) => Ok(false),
+        (true, LoadModel::Open { .. }) if population.operations.is_none() => Ok(true),
         (true, LoadModel::Open { .. }) => Err(flag.problem("cannot be combined with \"operations\"; write \"until\" instead")),
         (true, _) => Err(flag.problem("has an effect only with \"rate\" or \"every\"; remove this key")),
     };
@@ -111,8 +98,10 @@ pub(super) fn parse_one_at_a_time(
     // An invalid entry is missing from `entries`, and has been reported.
     let is_complete =
         entries.len() == values.len() + usize::from(workload.get("trace").is_some_and(|trace| !is_editing_session(&trace)));
-    let pairs = values.iter().zip(entries).filter(|_| is_complete);
-    pairs.filter_map(|(value, entry)| problems.optional(value, "one-at-a-time", |flag| parse(flag, &entry.population))?).collect()
+    for (value, entry) in values.iter().zip(entries).filter(|_| is_complete) {
+        let flag = problems.optional(value, "one-at-a-time", |flag| parse(flag, &entry.population));
+        entry.population.is_one_at_a_time = flag.unwrap_or(false);
+    }
 }
 
 /// Parses one population. `used_numbers` holds the identifiers ([`Population::number`]) of the earlier entries.
@@ -153,8 +142,11 @@ fn parse_entry(
         until,
         operations: value.optional("operations", |operations_max| operations_max.integer(1..=u32::MAX))?,
         load_model,
+        is_one_at_a_time: false,
         mix: mix.unwrap_or(OperationMix { transaction_length: TRANSACTION_LENGTH.default(), ..OperationMix::READS_AND_UPDATES }),
         keys: value.optional("keys", parse_key_distribution)?.unwrap_or(KeyDistribution::Uniform { keys: 1 }),
+        first_key: 0,
+        has_fresh_keys: false,
         replica_choice: ASK.read(value)?,
         timeout: None,
         retries: None,

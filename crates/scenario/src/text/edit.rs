@@ -80,10 +80,9 @@ fn edit_network(plan: &mut Plan, key: &str, table: &SpannedValue<'_>) -> Option<
 }
 
 fn edit_clients(plan: &mut Plan, index: usize, key: &str, table: &SpannedValue<'_>) -> Option<()> {
-    let number = plan.populations.get(index)?.population.number;
-    let settings = &plan.settings;
-    if key == "keys" && (settings.first_keys.contains_key(&number) || settings.fresh_populations.contains(&number)) {
+    let population = &mut plan.populations.get_mut(index)?.population;
+    if key == "keys" && (population.first_key > 0 || population.has_fresh_keys) {
         return None;
     }
-    edit_population(&mut plan.populations[index].population, key, table, plan.nodes, plan.duration)
+    edit_population(population, key, table, plan.nodes, plan.duration)
 }

@@ -91,7 +91,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         planned_operations,
         editing_session,
         mut populations,
-        population_settings,
+        request_traces,
         contacts,
         planned_fresh_keys,
         amounts_are_values,
@@ -101,11 +101,10 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     settings.request_bodies = bodies.as_slice().into();
     settings.planned_fresh_keys = planned_fresh_keys;
     settings.amounts_are_values = amounts_are_values;
-    settings.fresh_populations = population_settings.fresh;
-    settings.first_keys = population_settings.first_keys;
-    settings.request_traces = population_settings.traces;
-    settings.one_at_a_time =
-        root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();
+    settings.request_traces = request_traces;
+    if let Some(section) = root.get("workload") {
+        parse_one_at_a_time(&section, &mut populations, problems);
+    }
     let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
     let mut parsed_faults = faults::parse_faults(root, context, problems);
     parsed_faults
@@ -147,8 +146,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     if !problems.list.is_empty() {
         return None;
     }
-    let (mut workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref());
-    crate::plan::fresh_keys::assign(&mut workload, &settings);
+    let first_fresh_key = settings.planned_fresh_keys.start;
+    let (workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref(), first_fresh_key);
     let plan = Plan {
         name: name?,
         duration,

@@ -4,7 +4,7 @@
 
 use super::EditingSession;
 use super::cells::Diagnostic;
-use super::clients::{PopulationSettings, parse_clients};
+use super::clients::parse_clients;
 use super::editing_session;
 use super::error::{ParseResult, Problems};
 use super::files::IncludedFile;
@@ -13,12 +13,13 @@ use super::request_trace::is_editing_session;
 use super::scenario::MEMORY_MAX;
 use super::spanned_value::SpannedValue;
 use super::writes::WriteParser;
-use crate::plan::{OperationEntry, PopulationEntry, SessionEntry};
+use crate::plan::{KeyChoice, OperationEntry, PopulationEntry, SessionEntry, fresh_keys};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_engine::workload::{AdminCommand, OperationMix, TextEdit};
+use quorate_engine::workload::{AdminCommand, OperationMix, RequestTrace, TextEdit};
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -64,7 +65,8 @@ pub(crate) struct Workload {
     pub(crate) planned_operations: Vec<OperationEntry>,
     pub(crate) editing_session: Option<SessionEntry>,
     pub(crate) populations: Vec<PopulationEntry>,
-    pub(crate) population_settings: PopulationSettings,
+    /// By the population's number.
+    pub(crate) request_traces: BTreeMap<u32, Arc<RequestTrace>>,
     /// The nodes among which the populations choose; `None` for all.
     pub(crate) contacts: Option<quorate_engine::NodeSet>,
     pub(crate) planned_fresh_keys: Range<u32>,
@@ -88,12 +90,11 @@ pub(crate) fn parse_workload(
     let editing_session = session.as_ref().and_then(|trace| problems.record(parse_editing_session(trace, cluster, &mut total)));
     let contacts = problems.optional(&section, "contacts", |contacts| parse_node_set(contacts, cluster)).or(default_contacts);
     let others = Workload { planned_operations, editing_session, contacts, ..Workload::default() };
-    let (populations, population_settings) =
-        parse_clients(&section, cluster, &others, run_duration, client_rtt, &mut total, problems);
+    let (populations, request_traces) = parse_clients(&section, cluster, &others, run_duration, client_rtt, &mut total, problems);
     if let Some(trace) = session {
         problems.record(check_no_other_writes(&trace, &others.planned_operations, &populations));
     }
-    let mut workload = Workload { populations, population_settings, ..others };
+    let mut workload = Workload { populations, request_traces, ..others };
     if problems.list.is_empty() {
         problems.record(writes.finish(&section, &mut workload));
     }
@@ -213,6 +214,7 @@ fn parse_entry(
         every,
         timeout,
         ask: parse_operation(value, cluster)?,
+        key_choice: KeyChoice::Given,
     })
 }
 
@@ -316,7 +318,11 @@ fn parse_admin_command(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> Parse
 
 /// Expands the entries to individual operations, sorted by time with ties in entry order. Also returns the number of clients:
 /// each replica that receives operations gets its own client.
-pub(crate) fn schedule_operations(entries: &[OperationEntry], session: Option<&SessionEntry>) -> (Vec<ScheduledOperation>, u32) {
+pub(crate) fn schedule_operations(
+    entries: &[OperationEntry],
+    session: Option<&SessionEntry>,
+    first_fresh_key: u32,
+) -> (Vec<ScheduledOperation>, u32) {
     let ranges = entries.iter().flat_map(|entry| entry.from.ranges().iter().copied());
     let ranges = ranges.chain(session.map(|entry| (0, entry.session.agents)));
     let clients = ClientNumbers::from_replicas(&NodeSet::from_ranges(ranges));
@@ -324,18 +330,15 @@ pub(crate) fn schedule_operations(entries: &[OperationEntry], session: Option<&S
     for entry in entries {
         for repetition in 0..entry.count {
             let at = entry.at + entry.every.unwrap_or(0) * u64::from(repetition);
-            operations.extend(entry.from.iter().map(|to| ScheduledOperation {
-                at,
-                client: clients.client_of(to),
-                to,
-                ask: entry.ask.clone(),
-                timeout: entry.timeout,
-            }));
+            let to_replica =
+                |to| ScheduledOperation { at, client: clients.client_of(to), to, ask: entry.ask.clone(), timeout: entry.timeout };
+            operations.extend(entry.from.iter().map(|to| (to_replica(to), entry.key_choice)));
         }
     }
-    operations.extend(session.into_iter().flat_map(|entry| session_edits(entry, &clients)));
-    operations.compact_sort_by_key(|operation| operation.at);
-    (operations, clients.count)
+    let edits = session.into_iter().flat_map(|entry| session_edits(entry, &clients));
+    operations.extend(edits.map(|edit| (edit, KeyChoice::Given)));
+    operations.compact_sort_by_key(|(operation, _)| operation.at);
+    (fresh_keys::assign(operations, first_fresh_key), clients.count)
 }
 
 /// Converts a recorded session to operations. Each edit waits at its agent's replica until the replica has the version that the

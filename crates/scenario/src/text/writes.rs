@@ -7,8 +7,8 @@ use super::schema::workload::FRESH_ELEMENTS;
 use super::spanned_value::SpannedValue;
 use super::workload::{Workload, parse_body_of};
 use crate::numbers::{count_with_noun, format_count};
-use crate::plan::OperationEntry;
-use crate::plan::fresh_keys::{ADDED, FRESH};
+use crate::plan::fresh_keys::GIVEN_KEY_MAX;
+use crate::plan::{KeyChoice, OperationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::id::NodeSet;
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
@@ -70,14 +70,16 @@ impl WriteParser {
     }
 
     /// Fills in the key and the value of an entry. With a list of either, each operation becomes an entry.
-    pub(super) fn complete(&mut self, written: &SpannedValue<'_>, entry: OperationEntry) -> ParseResult<Vec<OperationEntry>> {
+    pub(super) fn complete(&mut self, written: &SpannedValue<'_>, mut entry: OperationEntry) -> ParseResult<Vec<OperationEntry>> {
         use ClientOperation::{Clear, Read, Remove, Update};
         if !matches!(entry.ask, Update { .. } | Remove { .. } | Read { .. } | Clear { .. }) {
             return Ok(vec![entry]);
         }
         let (count, is_update) = (entry.from.len() * u64::from(entry.count), matches!(entry.ask, Update { .. }));
         let body = parse_body_of(written)?;
-        let keys = if body.is_some() { Vec::new() } else { self.parse_keys(written, count, is_update)? };
+        let (key_choice, keys) =
+            if body.is_some() { (KeyChoice::Given, Vec::new()) } else { self.parse_keys(written, count, is_update)? };
+        entry.key_choice = key_choice;
         let values = if is_update && self.has_values { self.parse_values(written, count)? } else { Vec::new() };
         if self.names_elements && matches!(entry.ask, Remove { .. }) && written.get("key").is_none() && keys == [0] {
             written.warn("without a key, this removes the element 0; write the key of an addition");
@@ -93,7 +95,9 @@ impl WriteParser {
             if let Some(index) = body {
                 entry.ask = ClientOperation::Body { index, is_read: !is_update };
             }
-            if let Update { key, .. } | Remove { key, .. } | Read { key } | Clear { key } = &mut entry.ask {
+            if let Update { key, .. } | Remove { key, .. } | Read { key } | Clear { key } = &mut entry.ask
+                && key_choice == KeyChoice::Given
+            {
                 *key = keys[index % keys.len()];
             }
             if let (Update { amount, .. }, true) = (&mut entry.ask, self.has_values) {
@@ -103,22 +107,23 @@ impl WriteParser {
         Ok(entries)
     }
 
-    /// One key for all `count` operations, or one for each.
-    fn parse_keys(&mut self, entry: &SpannedValue<'_>, count: u64, is_update: bool) -> ParseResult<Vec<u32>> {
+    /// Given keys are one for all `count` operations, or one for each.
+    fn parse_keys(&mut self, entry: &SpannedValue<'_>, count: u64, is_update: bool) -> ParseResult<(KeyChoice, Vec<u32>)> {
         let (word, other_word) = if is_update { ("fresh", "added") } else { ("added", "fresh") };
         match entry.get("key") {
             None if self.is_fresh_by_default && self.has_fresh_updates => {}
             None => {
                 self.repeated_count += if is_update { count } else { 0 };
-                return Ok(vec![0]);
+                return Ok((KeyChoice::Given, vec![0]));
             }
             Some(key) if is_word(&key, other_word) => {
                 return Err(key.problem(format!("updates take fresh keys, and other operations use them; write \"{word}\"")));
             }
             Some(key) if !is_word(&key, word) => {
-                let highest = if self.has_fresh_updates { ADDED - 1 } else { u32::MAX };
+                let highest = if self.has_fresh_updates { GIVEN_KEY_MAX } else { u32::MAX };
                 let keys = if key.list().is_some() { one_for_each(&key, count, "key")? } else { vec![key] };
-                return keys.iter().map(|key| key.integer(0..=highest)).collect();
+                let keys: ParseResult<Vec<u32>> = keys.iter().map(|key| key.integer(0..=highest)).collect();
+                return Ok((KeyChoice::Given, keys?));
             }
             Some(key) if self.is_program => return Err(key.problem(FOR_PROGRAMS)),
             Some(key) if !self.has_fresh_updates => {
@@ -127,7 +132,7 @@ impl WriteParser {
             Some(_) => {}
         }
         self.fresh_count += if is_update { count } else { 0 };
-        Ok(vec![if is_update { FRESH } else { ADDED }])
+        Ok((if is_update { KeyChoice::Fresh } else { KeyChoice::Added }, Vec::new()))
     }
 
     fn parse_values(&mut self, entry: &SpannedValue<'_>, count: u64) -> ParseResult<Vec<i64>> {
@@ -159,25 +164,25 @@ impl WriteParser {
         }
         workload.amounts_are_values = self.has_values;
         let entries = section.list_at("clients");
-        for (index, population) in workload.populations.iter().map(|entry| &entry.population).enumerate() {
-            let trace = workload.population_settings.traces.get(&population.number);
+        for (index, population) in workload.populations.iter_mut().map(|entry| &mut entry.population).enumerate() {
+            let trace = workload.request_traces.get(&population.number);
             let draws_keys =
                 trace.is_none_or(|trace| trace.keys.is_empty()) && !matches!(population.load_model, LoadModel::Listed { .. });
-            if draws_keys && self.takes_fresh_keys(entries.get(index).unwrap_or(section), population)? {
-                workload.population_settings.fresh.insert(population.number);
-            }
+            population.has_fresh_keys = draws_keys && self.takes_fresh_keys(entries.get(index).unwrap_or(section), population)?;
         }
+        let has_fresh_clients = workload.populations.iter().any(|entry| entry.population.has_fresh_keys);
         let first = section.optional("first-fresh-key", |first| first.integer(0..=FIRST_FRESH_KEY_MAX))?;
-        if self.fresh_count > 0 || !workload.population_settings.fresh.is_empty() {
+        if self.fresh_count > 0 || has_fresh_clients {
             let first = first.unwrap_or_else(|| highest_written_key(workload).map_or(0, |key| key.saturating_add(1)));
             if first > FIRST_FRESH_KEY_MAX {
                 return Err(section.problem("no fresh keys are left above the others; write first-fresh-key = 1000000"));
             }
             workload.planned_fresh_keys = first..first + self.fresh_count as u32;
-            let fresh =
-                first..if workload.population_settings.fresh.is_empty() { workload.planned_fresh_keys.end } else { ADDED };
-            let is_taken =
-                |entry: &OperationEntry| matches!(entry.ask, ClientOperation::Update { key, .. } if fresh.contains(&key));
+            let fresh = first..if has_fresh_clients { GIVEN_KEY_MAX + 1 } else { workload.planned_fresh_keys.end };
+            let is_taken = |entry: &OperationEntry| {
+                entry.key_choice == KeyChoice::Given
+                    && matches!(entry.ask, ClientOperation::Update { key, .. } if fresh.contains(&key))
+            };
             if let Some(written) = section.get("first-fresh-key").filter(|_| workload.planned_operations.iter().any(is_taken)) {
                 written.warn("an update names one of the keys from here on, which is then not fresh; write a higher number");
             }
@@ -225,14 +230,13 @@ fn highest_written_key(workload: &Workload) -> Option<u32> {
     let is_update =
         |entry: &&OperationEntry| matches!(entry.ask, ClientOperation::Update { .. } | ClientOperation::Transaction(_));
     let planned = workload.planned_operations.iter().filter(is_update).map(std::slice::from_ref).filter_map(highest_planned_key);
-    let settings = &workload.population_settings;
     let generated = workload.populations.iter().filter_map(|entry| {
-        let Population { number, mix, .. } = &entry.population;
-        if mix.updates | mix.cas | mix.transactions == 0 || settings.fresh.contains(number) {
+        let Population { number, mix, has_fresh_keys, .. } = &entry.population;
+        if mix.updates | mix.cas | mix.transactions == 0 || *has_fresh_keys {
             return None;
         }
-        let recorded = settings.traces.get(number).and_then(|trace| trace.keys.iter().copied().max());
-        recorded.or_else(|| highest_drawn_key(entry, settings.first_keys.get(number).copied().unwrap_or(0)))
+        let recorded = workload.request_traces.get(number).and_then(|trace| trace.keys.iter().copied().max());
+        recorded.or_else(|| highest_drawn_key(&entry.population))
     });
     planned.chain(generated).max()
 }

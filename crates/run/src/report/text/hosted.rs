@@ -120,5 +120,5 @@ fn requests_at_full_rate(plan: &Plan) -> f64 {
         LoadModel::Open { interval } => population.until.since(population.from) as f64 / interval.distribution().mean(),
         _ => 0.0,
     };
-    populations.filter(|population| plan.settings.one_at_a_time.contains(&population.number)).map(count).sum()
+    populations.filter(|population| population.is_one_at_a_time).map(count).sum()
 }

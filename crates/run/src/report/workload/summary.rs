@@ -65,7 +65,7 @@ impl Summary {
                 summary.rotating_clients += u64::from(population.clients);
             }
             loads.push(Load::of(plan, population));
-            if plan.settings.fresh_populations.contains(&population.number) {
+            if population.has_fresh_keys {
                 summary.has_fresh_keys = true;
             } else {
                 keys.add_population(plan, population);
@@ -101,7 +101,7 @@ fn rotates_over_nodes(plan: &Plan, population: &Population) -> bool {
         && population.replica_choice == ReplicaChoice::Home
         && population.clients > 1
         && population.homes.len() > 1
-        && !plan.settings.one_at_a_time.contains(&population.number)
+        && !population.is_one_at_a_time
         && plan.request_trace(population).is_none()
 }
 
@@ -162,7 +162,7 @@ impl Keys {
         if let Some(trace) = plan.request_trace(population).filter(|trace| !trace.keys.is_empty()) {
             self.single.extend(trace.keys.iter().take(plan.rows_due(population)));
         } else if population.mix.weights()[..COMMAND].iter().any(|weight| *weight > 0) {
-            let first = u64::from(plan.settings.first_key(population));
+            let first = u64::from(population.first_key);
             let count = match &population.keys {
                 KeyDistribution::Uniform { keys } => *keys,
                 KeyDistribution::Zipf(zipf) => zipf.keys(),

@@ -1,11 +1,11 @@
 //! Numbers the keys of all traces of a scenario, so that equal texts are one key and no text gets a key that is otherwise in use.
 
 use super::ParsedTrace;
-use crate::plan::fresh_keys::ADDED;
-use crate::plan::{OperationEntry, PopulationEntry};
+use crate::plan::fresh_keys::GIVEN_KEY_MAX;
+use crate::plan::{KeyChoice, OperationEntry};
 use crate::text::error::ParseResult;
 use quorate_engine::collections::{CompactSort, HashMap, HashSet};
-use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
+use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel, Population};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -92,16 +92,16 @@ pub(in crate::text) fn number_keys(traces: &mut [(u32, ParsedTrace<'_>)], highes
 }
 
 /// The highest key that a population draws or lists.
-pub(in crate::text) fn highest_drawn_key(entry: &PopulationEntry, first_key: u32) -> Option<u32> {
-    match (&entry.population.load_model, &entry.population.keys) {
+pub(in crate::text) fn highest_drawn_key(population: &Population) -> Option<u32> {
+    match (&population.load_model, &population.keys) {
         (LoadModel::Listed { operations }, _) => operations.iter().filter_map(|listed| highest_key(&listed.operation)).max(),
-        (_, KeyDistribution::Uniform { keys }) => Some(first_key + (keys - 1)),
-        (_, KeyDistribution::Zipf(zipf)) => Some(first_key + (zipf.keys() - 1)),
+        (_, KeyDistribution::Uniform { keys }) => Some(population.first_key + (keys - 1)),
+        (_, KeyDistribution::Zipf(zipf)) => Some(population.first_key + (zipf.keys() - 1)),
     }
 }
 
 pub(in crate::text) fn highest_planned_key(entries: &[OperationEntry]) -> Option<u32> {
-    entries.iter().filter_map(|entry| highest_key(&entry.ask)).max()
+    entries.iter().filter(|entry| entry.key_choice == KeyChoice::Given).filter_map(|entry| highest_key(&entry.ask)).max()
 }
 
 fn highest_key(operation: &ClientOperation) -> Option<u32> {
@@ -110,7 +110,7 @@ fn highest_key(operation: &ClientOperation) -> Option<u32> {
         | ClientOperation::Update { key, .. }
         | ClientOperation::Remove { key, .. }
         | ClientOperation::Clear { key }
-        | ClientOperation::CompareAndSet { key, .. } => Some(*key).filter(|key| *key < ADDED),
+        | ClientOperation::CompareAndSet { key, .. } => Some(*key).filter(|key| *key <= GIVEN_KEY_MAX),
         ClientOperation::Transaction(parts) => parts.iter().filter_map(highest_key).max(),
         _ => None,
     }

@@ -134,8 +134,7 @@ pub(super) fn narrower_updates(job: &Job<'_>) -> Option<String> {
     let mut keys = ChunkSet::new();
     let repeats_key =
         |operation: &ClientOperation| matches!(operation, ClientOperation::Update { key, .. } if !keys.insert(*key));
-    let fresh = &job.setup.settings.fresh_populations;
-    let mut reusing = job.setup.populations.iter().filter(|population| !fresh.contains(&population.number));
+    let mut reusing = job.setup.populations.iter().filter(|population| !population.has_fresh_keys);
     let key = if job.workload.iter().map(|scheduled| &scheduled.ask).any(repeats_key) {
         "workload.updates.key"
     } else {
