@@ -23,6 +23,7 @@ import sys
 from collections import defaultdict
 from itertools import pairwise
 from pathlib import Path
+from typing import NamedTuple
 
 from web_wasm import CODE_SECTION, DATA_SECTION, Module, Span, leb
 
@@ -59,24 +60,19 @@ RARE_FUNCTIONS = [
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
-    # Sequential consistency, recorded editing sessions, dishonest nodes, and the debug output of a plan.
+    # Sequential consistency, recorded editing sessions, and dishonest nodes.
     r"quorate_check\d+linearizable4part.*new_search_with_order.*ProgramOrder",
     r"^_RNv\w{0,40}quorate_scenario4text15editing_session5parse$",
     r"^_RNvM\w{0,40}quorate_engine5world9byzantine.*(deliver_to|send|reply)_byzantine",
-    r"quorate_scenario6compat4plan.*8Attached.*Debug3fmt",
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
     # Recorded runs.
     r"^_RNvM\w{0,40}quorate_engine6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
-# A protocol with its own compiled engine calls these only to judge costs. For the other protocols, they are the registry's entries.
+# A protocol with its own compiled engine calls these only to judge costs. For the other protocols, the registry's closures call them.
 SHARED_ENGINE_FUNCTIONS = r"^_RINv\w{0,40}quorate_harness3run(10run|12trace)_erased"
 MAIN_LOOP_FUNCTIONS = r"^_RNvM\w{0,40}quorate_engine7drivers8simulate\w*15process_entries"
-# The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/compat/inquiry.rs. That call returns before
-# it reaches the functions that really replay.
-INQUIRY_FUNCTIONS = r"quorate_harness\d+run\d+replay"
-REPLAYING_FUNCTIONS = [r"quorate_harness\d+run\d+prepare", r"quorate_engine\d+erased.*ErasedJob(3new|6replay)"]
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
 # badly and cost a request each.
 SAVED_BYTES_MIN = 120_000
@@ -93,25 +89,41 @@ def reachable(module, roots, excluded):
     return found
 
 
-def read_registry(module):
-    """Returns two tables by the name of a protocol: the functions that run and trace it, and all functions in its entry."""
+class Entry(NamedTuple):
+    """The functions in a protocol's entry of the registry."""
 
-    def slice_at(address):
+    running: set[Span]
+    validating: set[Span]
+    parsing: set[Span]
+    everything: set[Span]
+
+
+def read_registry(module: Module) -> dict[str, Entry]:
+    def slice_at(address: int) -> tuple[int, int]:
         return struct.unpack("<II", module.content(module.span_at(address, 8)))
 
-    def functions_at(address, length):
+    def functions_at(address: int, length: int = 4) -> set[Span]:
         return {span for span in module.references(module.span_at(address, length)) if span.section == CODE_SECTION}
 
-    layout = struct.unpack("<6I", module.content(module.spans[REGISTRY_LAYOUT]))
-    families, protocols, entry_bytes, name, run, trace = layout
+    def closure_at(address: int) -> set[Span]:
+        (vtable,) = module.references(module.span_at(address + 4, 4))
+        functions = {span for span in module.references(vtable) if span.section == CODE_SECTION}
+        assert functions, "the registry does not have the expected layout"
+        return functions
+
+    layout = struct.unpack("<12I", module.content(module.spans[REGISTRY_LAYOUT]))
+    families, protocols, entry_bytes, name, run, trace, explore, replay, validate, *parsing = layout
+
+    def read_entry(entry: int) -> Entry:
+        running = closure_at(entry + run) | closure_at(entry + trace)
+        everything = running | closure_at(entry + explore) | closure_at(entry + replay) | functions_at(entry, entry_bytes)
+        return Entry(running, functions_at(entry + validate), set().union(*(functions_at(entry + field) for field in parsing)), everything)
+
     first_family, family_count = slice_at(families)
     family_addresses = struct.unpack(f"<{family_count}I", module.content(module.span_at(first_family, 4 * family_count)))
     lists = [slice_at(family + protocols) for family in family_addresses]
     entries = [first + index * entry_bytes for first, count in lists for index in range(count)]
-    named = {module.content(module.span_at(*slice_at(entry + name))).decode(): entry for entry in entries}
-    entry_points = {protocol: functions_at(entry + run, 4) | functions_at(entry + trace, 4) for protocol, entry in named.items()}
-    assert all(len(functions) == 2 for functions in entry_points.values()), "the registry does not have the expected layout"
-    return entry_points, {protocol: functions_at(entry, entry_bytes) for protocol, entry in named.items()}
+    return {module.content(module.span_at(*slice_at(entry + name))).decode(): read_entry(entry) for entry in entries}
 
 
 def functions_named(module: Module, patterns: list[str]) -> set[Span]:
@@ -123,20 +135,19 @@ def functions_named(module: Module, patterns: list[str]) -> set[Span]:
 
 def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[str]]]:
     """Returns the functions and data of each part, and the parts of each protocol."""
-    entry_points, functions_of = read_registry(module)
-    registered = set().union(*functions_of.values())
+    entries = read_registry(module)
+    registered = set().union(*(entry.everything for entry in entries.values()))
     # The page runs and traces a protocol only once it has its parts. It never runs the exhaustive search, the stepwise replay or
     # the tests of laws.
     rare = functions_named(module, RARE_FUNCTIONS)
     # The compiler merges equal functions, so one of these may also be a common function under another name.
     rare -= {span for name, span in module.spans.items() if span in rare and not re.search("|".join(RARE_FUNCTIONS), name)}
-    rare |= functions_named(module, [SHARED_ENGINE_FUNCTIONS]) - registered
+    rare |= functions_named(module, [SHARED_ENGINE_FUNCTIONS]) - registered.union(*map(module.references, registered))
     in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
-    asked, unasked = functions_named(module, [INQUIRY_FUNCTIONS]), in_core | functions_named(module, REPLAYING_FUNCTIONS)
-    assert all(functions & asked for functions in functions_of.values()), "a protocol has none of INQUIRY_FUNCTIONS"
-    inquiries = {protocol: reachable(module, functions & asked, excluded=unasked) for protocol, functions in functions_of.items()}
+    parsing = {protocol: reachable(module, entry.parsing, excluded=in_core) for protocol, entry in entries.items()}
     needs = {
-        protocol: reachable(module, functions, excluded=in_core | rare) | inquiries[protocol] for protocol, functions in entry_points.items()
+        protocol: reachable(module, entry.running | entry.validating, excluded=in_core | rare) | parsing[protocol]
+        for protocol, entry in entries.items()
     }
     main_loops = functions_named(module, [MAIN_LOOP_FUNCTIONS])
     assert all(spans & main_loops for spans in needs.values()), "a protocol would need the part `rare` for every run"
@@ -147,7 +158,7 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     parts = {f"protocol-{protocol}": set() for protocol in needs}
     parts["core"] = in_core | spans_by_users.pop(tuple(needs), set()) | module.segment_headers()
     # If the page has guessed the wrong protocol, the parser asks one that is not loaded.
-    parts["rare"] = reachable(module, rare, excluded=in_core | registered).union(*inquiries.values()) - parts["core"]
+    parts["rare"] = reachable(module, rare, excluded=in_core | registered).union(*parsing.values()) - parts["core"]
     parts_of = {protocol: [f"protocol-{protocol}"] for protocol in needs}
     for number, (users, spans) in enumerate(spans_by_users.items()):
         if (len(users) - 1) * sum(span.end - span.start for span in spans) >= SAVED_BYTES_MIN:

@@ -6,6 +6,8 @@
 //! | histories of client operations, from runs or files ([`history`]); selected by name ([`checks`]) and, for files, judged by [`recorded`] | [`linearizable`], [`isolation`], [`sessions`], [`causal`], [`membership`], [`counter_bounds`], [`exclusion`], [`unique`], [`echo`], [`queues`], [`final_reads`], [`bank`], [`log`], [`snapshots`], [`monotonic`]; with a bound: [`staleness`] |
 //! | observations of replicas: deliveries, votes and decisions, terms and leases, critical sections and fencing tokens, states after every step, values of data types and lists | [`order`], [`commit`], [`leader`], [`exclusion`], [`strong_eventual`], [`visibility`], [`list`] |
 //! | final states of a run: replicas, registers, counters and logs | [`eventual`], [`register`], [`counter`], [`durable`] |
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // Layer: basics
 pub mod budget;

@@ -18,7 +18,7 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
     }
 });
 
-/// Lists the scenarios in `scenarios/` and in the test data of `quorate-lab`.
+/// Lists the scenarios in `scenarios/` and in the test data of `quorate-lab-core`.
 fn scenario_files() -> Vec<String> {
     let test_files = std::fs::read_dir(common::root().join("crates/lab-core/tests/data")).unwrap();
     let test_files =

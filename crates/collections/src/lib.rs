@@ -1,8 +1,10 @@
-//! Ordered maps and sets, and a sort, that compile to little code. They are internal to quorate, and no promise.
+//! Ordered maps and sets, and a sort, that compile to little code.
 //!
 //! [`ChunkMap`] and [`ChunkSet`] have the methods, the order, the `Debug` text and the hash of the standard library's `BTreeMap` and
 //! `BTreeSet`. The compiler generates a B-tree again for each pair of key and value types, and quorate has hundreds of such pairs.
 //! Here only `entries` and `iter` know the types, and the storage below them works on bytes.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 mod chunk;
 mod chunks;

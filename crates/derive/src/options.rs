@@ -76,9 +76,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 }
                 if let Some(default) = &attribute.schema_2 {
                     let improved = ScenarioOption::new(full_name, field, &attribute, Some(default))?.field;
-                    rules.extend(
-                        quote! { ::quorate::options::schemas::improve_default(rules, #full_name, #improved.default_value()); },
-                    );
+                    rules.extend(quote! { ::quorate::derived::improve_default(rules, #full_name, #improved.default_value()); });
                 }
                 if let Some(preset) = &attribute.preset {
                     if table.is_none() {

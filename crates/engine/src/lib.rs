@@ -7,6 +7,8 @@
 //!
 //! This crate contains no protocols or reports, and uses no files, threads or real clocks. Nothing in it depends on a random hash
 //! seed or on the platform's maths library.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 pub mod abridge;
 pub mod actions;

@@ -2,6 +2,8 @@
 //! [`Chart::to_svg`] draws it one or two columns wide, and [`Chart::to_csv`] writes its data. The crate does no I/O, measures
 //! text with a table of character widths instead of fonts, and uses integer coordinates. The output is therefore byte-identical
 //! on every machine.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 mod area;
 mod axis;

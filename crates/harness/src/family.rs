@@ -120,7 +120,6 @@ pub struct Exemption {
 }
 
 impl Exemption {
-    #[doc(hidden)]
     pub const fn new(variant: Variant, test: SharedTest, reason: &'static str, only: &'static [&'static str]) -> Exemption {
         Exemption { variant, test, reason, only }
     }

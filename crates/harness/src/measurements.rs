@@ -41,17 +41,14 @@ impl<T: MetricValue> MetricValue for Option<T> {
     }
 }
 
-#[doc(hidden)]
 pub fn add_measurement(measured: &mut Measurements, name: &'static str, value: impl MetricValue) {
     measured.extend(value.into_value().filter(|value| value.is_finite()).map(|value| (name, value)));
 }
 
-#[doc(hidden)]
 pub const fn count_metrics(lists: &[&[MetricInfo]]) -> usize {
     crate::options::count_items(lists)
 }
 
-#[doc(hidden)]
 pub const fn join_metrics<const COUNT: usize>(lists: &[&[MetricInfo]]) -> [MetricInfo; COUNT] {
     crate::options::join_items(lists, MetricInfo::count("", ""))
 }

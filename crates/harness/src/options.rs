@@ -12,7 +12,6 @@ mod value;
 
 use crate::registry::{Exemption, Job, Variant};
 pub use field::{Choice, Field, OptionType};
-#[doc(hidden)]
 pub use join::{count_fields, join_fields};
 pub(crate) use join::{count_items, join_items};
 use quorate_engine::collections::ChunkMap;
@@ -194,7 +193,6 @@ pub fn unknown_variant(name: &str) -> OptionError {
 }
 
 /// Extracts `M` from `Option<M>`, which a derive macro cannot do, because it sees only the tokens of the type.
-#[doc(hidden)]
 pub trait OptionalMistake {
     type Mistake: Variants;
 }

@@ -1,7 +1,7 @@
 //! Runs an unmodified program as a node. The caller owns time: it passes input to a [`Process`], lets it run for a short
 //! [`Slice`], and calls again when the slice says so. This crate knows no protocol and no simulator.
 //!
-//! Not a stable interface.
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 #![warn(missing_docs)]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]

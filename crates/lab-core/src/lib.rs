@@ -1,5 +1,7 @@
-//! Parses scenarios into validated [`plan::Plan`]s, runs them and checks the results against the scenario's expectations. This
-//! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
+//! Experiments over many runs: tables, sweeps, searches, comparisons and figures. This crate
+//! opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 

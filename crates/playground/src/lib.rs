@@ -12,6 +12,8 @@
 //! | `part` | alone, if the request names a `part` | a diagram as SVG, the scenario's file, later states, or a bill |
 //! | `seed` | for each of many seeds | its verdict |
 //! | `seeds` | after the last `seed` | verdict, distributions, full report and command |
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 pub mod answer;
 mod changes;

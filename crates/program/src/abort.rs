@@ -50,7 +50,7 @@ pub(crate) struct Hindsight {
     pub(crate) loops: CountingLoops,
 }
 
-/// Runs `attempt` until it finds nothing new. Converts its error to the released type.
+/// Runs `attempt` until it finds nothing new. Converts its error to a [`JobError`].
 pub(crate) fn repeat_with_hindsight<T>(attempt: impl Fn(&Hindsight) -> Result<T, Abort>) -> Result<T, JobError> {
     let mut hindsight = Hindsight::default();
     for _ in 0..ATTEMPTS_MAX {

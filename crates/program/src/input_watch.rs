@@ -1,4 +1,4 @@
-//! `Job` and `Report` are exhaustive, so the wish for a run's inputs and the answer pass through the thread that runs it.
+//! Collects the files that runs of programs read. Hashing them takes time, so only a thread that asks for them pays for it.
 
 use crate::inputs::Inputs;
 use std::cell::RefCell;

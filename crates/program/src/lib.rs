@@ -7,7 +7,7 @@
 //! A node may also be a machine with a server, a simulated network and a disk. `roles` says what each node runs, and
 //! `operator` what is done around its server.
 //!
-//! Not a stable interface.
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 mod abort;
 mod cluster;

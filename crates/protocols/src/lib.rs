@@ -1,6 +1,8 @@
 //! The list of the built-in families of protocols. Each family is a crate in `crates/families`, and a module here. Other crates
 //! use protocols only through the registry. Protocols do no I/O and have no random number generator: all input, including
 //! randomness, comes from the `Context` that the simulator passes to each handler.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 pub use quorate_harness::{options, sorted_map};
 use registry::{Family, Protocol};

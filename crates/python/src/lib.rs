@@ -4,7 +4,7 @@
 //! actor, `node`, forwards events and applies `effects`. Messages are `value`s, which cross the pipe in the format of `marshal`.
 //! An `embedded` worker has an engine of its own, and so waits for no event.
 //!
-//! Not a stable interface.
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 mod abort;
 mod agreement;

@@ -1,4 +1,6 @@
 //! Parses scenarios into validated plans. Any item of this crate may change.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 

@@ -1,6 +1,8 @@
 //! Exports the trace of a run as a space-time diagram or in the formats of other tools. The engine records the events
 //! ([`Trace`]); this crate only converts them. It also draws violations in histories ([`violation`]). All output is
 //! deterministic.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 mod arrows;
 mod axis;

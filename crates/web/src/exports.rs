@@ -23,8 +23,14 @@ static QUORATE_REGISTRY_LAYOUT: RegistryLayout = RegistryLayout {
     protocols_offset: offset_of!(Family, protocols),
     entry_bytes: size_of::<Protocol>(),
     name_offset: offset_of!(Protocol, name),
-    run_offset: offset_of!(Protocol, run),
-    trace_offset: offset_of!(Protocol, trace),
+    running_offsets: [offset_of!(Protocol, run), offset_of!(Protocol, trace)],
+    unused_offsets: [offset_of!(Protocol, explore), offset_of!(Protocol, replay)],
+    validate_offset: offset_of!(Protocol, validate),
+    parsing_offsets: [
+        offset_of!(Protocol, declare_rules),
+        offset_of!(Protocol, counts_values),
+        offset_of!(Protocol, is_unrepeatable),
+    ],
 };
 
 #[repr(C)]
@@ -33,8 +39,13 @@ struct RegistryLayout {
     protocols_offset: usize,
     entry_bytes: usize,
     name_offset: usize,
-    run_offset: usize,
-    trace_offset: usize,
+    /// The closures that the page calls once it has the protocol's parts.
+    running_offsets: [usize; 2],
+    /// The closures that the page never calls.
+    unused_offsets: [usize; 2],
+    validate_offset: usize,
+    /// The functions that the parser calls, perhaps before the page knows which protocol it needs.
+    parsing_offsets: [usize; 3],
 }
 
 /// Returns a buffer of `length` bytes for the next request.

@@ -15,6 +15,8 @@
 //! Liars tell the same lies to honest replicas, and share their keys, their messages and all signatures that they have verified.
 //! If a bug makes an honest replica cast two contradictory votes, the liars forward both, so that the check `accountability`
 //! sees them.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -10,6 +10,8 @@
 //!
 //! The error bound of an NTP client holds even if a minority of all `servers` is wrong. A client that reaches fewer than half of
 //! the servers therefore cannot compute a new bound. It keeps its last bound, and widens it at the rate `drift-ppm`.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 #![cfg_attr(test, allow(dead_code, reason = "the unit tests have an empty list of protocols"))]
 

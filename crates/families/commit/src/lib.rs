@@ -11,6 +11,8 @@
 //! With `candidate-backoff`, a node that takes over a transaction doubles its timeout even beyond the limit of `retries`. With
 //! `tolerate-reordering`, the leader of Paxos Commit keeps an acceptance that overtakes the start of its transaction. An
 //! overdraft is never retried.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -18,6 +18,8 @@
 //! With `candidate-backoff`, a Paxos node without a client leaves a key to an active proposer, and a Multi-Paxos candidate does
 //! not give up for a lower ballot. Despite `postpone-once`, a candidate may then restart an acceptor's election timer again
 //! after the acceptor's own campaign has failed.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

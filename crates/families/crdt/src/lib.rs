@@ -14,6 +14,8 @@
 //!
 //! Those three always group their forced writes. In the data types, writes that share a forced write also share a message if
 //! `spread = "direct"`.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

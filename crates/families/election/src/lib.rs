@@ -16,6 +16,8 @@
 //! For the check `one-leader`, a paused leader is not running, but leads again as soon as it resumes. A node that answers a
 //! client as the leader leads at that instant, even if it steps down in the same instant. A fault that begins after there were
 //! two leaders is no excuse. Slow round trips and lost messages are recorded without their times, so they excuse any overlap.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

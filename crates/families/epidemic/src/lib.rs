@@ -1,5 +1,7 @@
 //! Epidemic protocols: replicas contact random peers or all their neighbours, and updates spread like an infection. There is no
 //! leader and no replica waits for another. With random peers, convergence is probabilistic.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -2,6 +2,8 @@
 //!
 //! If a Tendermint validator casts two conflicting votes, any validator that receives both puts them into its next block as
 //! evidence. Signatures are simulated, as in the family `byzantine`.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

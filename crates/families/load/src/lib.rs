@@ -1,4 +1,6 @@
 //! Balancers, retries, overload, schedulers and allocation.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

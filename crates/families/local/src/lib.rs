@@ -1,5 +1,7 @@
 //! A baseline without coordination or replication: each replica logs and applies its own clients' requests and sends no messages.
 //! Replicas never converge, so a scenario that expects convergence fails.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -17,6 +17,8 @@
 //! gets no answer asks all servers, so its lease can survive a failover. For `mutual-exclusion`, a lease ends with its release,
 //! the holder's crash, or its expiry on the holder's clock. A node that accesses the resource without a valid lease also counts
 //! as a holder, except in the write that ends its work.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

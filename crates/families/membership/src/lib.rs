@@ -2,6 +2,8 @@
 //!
 //! Phi accrual never estimates the mean gap between heartbeats below half an interval. Zave's corrections to Chord assume that a
 //! timeout means a crash, so a partition could split the ring for good. That is why `chord` merges rings.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -4,6 +4,8 @@
 //! creates a tombstone, which is archived in turn. The archive orders the copies of a key by version number, not by timestamp. A
 //! new version replaces the old one before any backup has it. If copies can rot, the primary therefore stores it twice, and
 //! drops the spare with one more forced write when all backups have confirmed.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -19,6 +19,8 @@
 //! All protocols with a disk use group commit. The check `durable-promises` covers messages, acknowledgements, sequence numbers
 //! and ids. With `tolerate-reordering`, the wait at a gap starts at a quarter of `heartbeat`. With `candidate-backoff`, the
 //! lower of two rival candidates for a sequencer doubles its patience.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

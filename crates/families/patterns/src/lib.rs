@@ -1,5 +1,7 @@
 //! Coordination patterns and anti-patterns. Each protocol performs one task in several ways, so that their message counts can be
 //! compared.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

@@ -9,6 +9,8 @@
 //!
 //! With `adaptive-resend`, the proposer of a motion repeats it only when the votes are overdue, judging by its earlier motions.
 //! It skips at most three periods of `resend` in a row.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;

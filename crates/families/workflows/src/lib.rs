@@ -1,4 +1,6 @@
 //! Sagas, durable workflows, outboxes and conflicts.
+//!
+//! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
 #![cfg_attr(test, allow(dead_code, reason = "the unit tests have an empty list of protocols"))]
 

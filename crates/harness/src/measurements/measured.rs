@@ -65,14 +65,12 @@ pub fn note_omission(report: &mut Report, metric: &'static str, omissions: impl 
 }
 
 /// The value of `fact_count!`.
-#[doc(hidden)]
 pub fn count_facts(outcome: &Outcome, kind: &str) -> u64 {
     let counted = outcome.fact_counts.iter().find(|(name, _)| *name == kind);
     counted.unwrap_or_else(|| panic!("fact_count! names {kind:?}, which is no kind of fact of the protocol")).1
 }
 
 /// The result of a function with `#[metrics]`, which can take values of the type `V`.
-#[doc(hidden)]
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot hold a metric of the type `{V}`",
     note = "a value is a number, a flag or an `Option` of one; for that of `Waits` or `Units`, the function must return `MetricSet`"
@@ -101,7 +99,6 @@ impl TakesValue<Measured> for MetricSet {
 }
 
 /// Like [`TakesValue`], for the result of another such function.
-#[doc(hidden)]
 pub trait TakesGroup<G> {
     fn take_group(&mut self, group: G);
 }

@@ -3,13 +3,11 @@
 use super::Field;
 
 /// The number of fields in all lists.
-#[doc(hidden)]
 pub const fn count_fields(lists: &[&[Field]]) -> usize {
     count_items(lists)
 }
 
 /// Joins lists of fields at compile time.
-#[doc(hidden)]
 pub const fn join_fields<const COUNT: usize>(lists: &[&[Field]]) -> [Field; COUNT] {
     join_items(lists, Field::flag("", false, ""))
 }

@@ -86,7 +86,6 @@ impl Values {
     }
 
     /// Returns the values of a table with those that a preset gives to its omitted options.
-    #[doc(hidden)]
     pub fn with_preset(&self, preset: super::Preset) -> Values {
         let mut values = self.clone();
         let omitted = preset(self).into_iter().filter(|(name, _)| self.is_omitted(name));

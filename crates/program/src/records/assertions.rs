@@ -1,4 +1,4 @@
-//! Judges the assertions of one run. An assertion that must be reached, and is not, has nothing to judge; `quorate-lab` fails it if
+//! Judges the assertions of one run. An assertion that must be reached, and is not, has nothing to judge; `quorate-run` fails it if
 //! no run of several reaches it.
 
 use crate::cluster::Shared;

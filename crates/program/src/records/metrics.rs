@@ -46,7 +46,7 @@ impl Metrics {
         Ok(())
     }
 
-    /// `quorate-lab` declares these metrics, because their names would be empty columns in the results of other programs.
+    /// `quorate-scenario` declares these metrics, because their names would be empty columns in the results of other programs.
     pub(super) fn values(&self) -> impl Iterator<Item = (&'static str, f64)> {
         self.0.iter().flat_map(|(name, &Totals { max, min, sum, count })| {
             [
