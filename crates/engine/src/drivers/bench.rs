@@ -9,7 +9,6 @@ use crate::id::{NodeId, OpId};
 use crate::latency::Distribution;
 use crate::ledger::LinkClass;
 use crate::monitor::Violation;
-use crate::outcome::OperationStatus;
 use crate::queue::Key;
 use crate::schedule::Event;
 use crate::setup::{Setup, Workload};
@@ -116,12 +115,6 @@ impl<A: Actor> Bench<A> {
     /// Sends a client's request to a replica. Redirects are followed with the next [`Bench::run_client_event`].
     pub fn send_request(&mut self, node: NodeId, request: A::Request) -> OpId {
         self.world.start_unplanned_operation(node, request)
-    }
-
-    /// What the client knows about an operation: its status and the response.
-    pub fn operation_state(&self, operation: OpId) -> (OperationStatus, Option<&A::Response>) {
-        let operations = &self.world.operations;
-        (operations.outcomes[operation.index()].status, operations.exchanges[operation.index()].1.as_ref())
     }
 
     /// Crashes a replica, discarding its unsynced records. Returns whether the replica was up.
