@@ -88,6 +88,12 @@ pub fn format_duration(nanos: Nanos) -> String {
     format!("{whole}.{}{name}", fraction.trim_end_matches('0'))
 }
 
+/// Like [`format_duration`], with a minus sign if the duration is negative.
+pub fn format_signed_duration(nanos: i64) -> String {
+    let sign = if nanos < 0 { "-" } else { "" };
+    format!("{sign}{}", format_duration(nanos.unsigned_abs()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -6,5 +6,5 @@ mod query;
 mod values;
 
 pub(crate) use gatherer::{Gatherer, Occurrence};
-pub use query::{EventQueries, EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection};
+pub use query::{EventQueries, EventSource, EventStatus, NodeFilter, Query, Selection};
 pub use values::{EventValues, MeasuredWait, WaitEnd};

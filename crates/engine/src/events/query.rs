@@ -127,14 +127,6 @@ impl NodeFilter {
     }
 }
 
-/// The kinds of fault whose events have no node.
-pub const NETWORK_FAULT_KINDS: [&str; 4] = ["partition", "heal", "degrade", "mend"];
-#[rustfmt::skip]
-pub const NODE_FAULT_KINDS: [&str; 19] = [
-    "crash", "restart", "pause", "resume", "leave", "join", "slow", "usual-speed", "slow-disk", "usual-disk-speed", "full-disk",
-    "room-on-disk", "corrupt", "wipe", "clock-jump", "drift", "usual-drift", "byzantine", "honest",
-];
-
 /// `None` if the change of a node's status is the event, because such changes also have other causes than faults.
 pub(super) fn fault_kind(fault: &Fault) -> Option<&'static str> {
     Some(match fault {

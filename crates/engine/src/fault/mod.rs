@@ -8,7 +8,7 @@ pub mod timeline;
 mod trigger;
 
 use crate::id::{NodeId, NodeSet};
-use crate::time::{Time, format_duration};
+use crate::time::{Time, format_signed_duration};
 pub use behaviour::Behaviour;
 pub use degradation::{BurstLoss, Corruption, Degradation};
 pub use partition::Partition;
@@ -197,6 +197,52 @@ impl Fault {
         }
     }
 
+    /// Describes the fault for a report. `describe_set` formats each of the fault's node sets, given its index and members.
+    pub fn describe(&self, describe_set: impl Fn(usize, &NodeSet) -> String) -> String {
+        // Link faults have several node sets, which their match arms format individually.
+        let affected = self.affected_nodes().map_or_else(String::new, |set| describe_set(0, set));
+        let to_factor = |thousandths: u32| f64::from(thousandths) / 1e3;
+        match self {
+            Fault::Partition(_, Partition::Groups(groups)) => {
+                let sides: Vec<String> = groups.iter().enumerate().map(|(index, group)| describe_set(index, group)).collect();
+                format!("partition {}", sides.join(" | "))
+            }
+            Fault::Partition(_, Partition::OneWay(from, to)) => {
+                format!("one-way partition {} -/-> {}", describe_set(0, from), describe_set(1, to))
+            }
+            Fault::Heal(_) => "heal".to_string(),
+            Fault::Crash(_, UnsyncedTail::Lost) => format!("crash {affected}"),
+            Fault::Crash(_, UnsyncedTail::Torn) => format!("crash {affected}, unsynced records torn"),
+            Fault::Restart(_) => format!("restart {affected}"),
+            Fault::Pause(_) => format!("pause {affected}"),
+            Fault::Resume(_) => format!("resume {affected}"),
+            Fault::Leave(_) => format!("leave {affected}"),
+            Fault::Join(_) => format!("join {affected}"),
+            Fault::Slow(_, 1_000) => format!("hosts {affected} back to normal speed"),
+            Fault::Slow(_, thousandths) => format!("hosts {affected} slower by a factor of {}", to_factor(*thousandths)),
+            Fault::Degrade(_, degradation) => {
+                let arrow = if degradation.both_ways { "<->" } else { "->" };
+                let (from, to) = (describe_set(0, &degradation.from), describe_set(1, &degradation.to));
+                format!("degrade {from} {arrow} {to}{}", degradation.effects())
+            }
+            Fault::Mend(_) => "mend".to_string(),
+            Fault::SlowDisk(_, 1_000) => format!("disks {affected} back to normal speed"),
+            Fault::SlowDisk(_, thousandths) => format!("disks {affected} slower by a factor of {}", to_factor(*thousandths)),
+            Fault::FullDisk(_) => format!("disks {affected} full"),
+            Fault::RoomOnDisk(_) => format!("disks {affected} no longer full"),
+            Fault::Corrupt(_, 1) => format!("a bit flips on each disk of {affected}"),
+            Fault::Corrupt(_, bits) => format!("{bits} bits flip on each disk of {affected}"),
+            Fault::Wipe(_) => format!("wipe disks {affected}"),
+            Fault::ClockJump(_, by_ns) => {
+                format!("wall clocks {affected} jump by {}", format_signed_duration(*by_ns))
+            }
+            Fault::Drift(_, ppb) => format!("clocks {affected} drift at {ppb} ppb"),
+            Fault::UsualDrift(_) => format!("clocks {affected} back to normal drift"),
+            Fault::Byzantine(_, behaviour) => format!("byzantine {affected} ({behaviour})"),
+            Fault::Honest(_) => format!("{affected} no longer byzantine"),
+        }
+    }
+
     /// The highest node id that the fault mentions, for validation against the node count.
     pub fn highest_node(&self) -> Option<NodeId> {
         match self {
@@ -206,6 +252,15 @@ impl Fault {
         }
     }
 }
+
+/// The kinds of fault whose events have no node.
+pub const NETWORK_FAULT_KINDS: &[&str] = &["partition", "heal", "degrade", "mend"];
+/// The kinds of fault whose events have a node.
+#[rustfmt::skip]
+pub const NODE_FAULT_KINDS: &[&str] = &[
+    "crash", "restart", "pause", "resume", "leave", "join", "slow", "usual-speed", "slow-disk", "usual-disk-speed", "full-disk",
+    "room-on-disk", "corrupt", "wipe", "clock-jump", "drift", "usual-drift", "byzantine", "honest",
+];
 
 /// The names of all faults in scenario files, each with a description.
 pub const FAULTS: &[(&str, &str)] = &[
@@ -254,10 +309,7 @@ impl fmt::Display for Fault {
             Fault::Corrupt(_, 1) => write!(f, "a bit flips on each disk of {nodes}"),
             Fault::Corrupt(_, bits) => write!(f, "{bits} bits flip on each disk of {nodes}"),
             Fault::Wipe(_) => write!(f, "wipe the disks of {nodes}"),
-            Fault::ClockJump(_, by_ns) => {
-                let sign = if *by_ns < 0 { "-" } else { "" };
-                write!(f, "wall clocks of {nodes} jump by {sign}{}", format_duration(by_ns.unsigned_abs()))
-            }
+            Fault::ClockJump(_, by_ns) => write!(f, "wall clocks of {nodes} jump by {}", format_signed_duration(*by_ns)),
             Fault::Drift(_, ppb) => write!(f, "clocks of {nodes} drift at {ppb} ppb"),
             Fault::UsualDrift(_) => write!(f, "clocks of {nodes} drift as usual"),
             Fault::Byzantine(_, behaviour) => write!(f, "{nodes} byzantine: {behaviour}"),

@@ -2,7 +2,7 @@
 
 #![warn(missing_docs)]
 
-#[allow(missing_docs)]
+#[allow(missing_docs, reason = "only the derives use it")]
 pub mod fields;
 pub(crate) mod mentions;
 mod standard;

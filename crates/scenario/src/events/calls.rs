@@ -6,7 +6,8 @@ use crate::arithmetic::{Cursor, ExpressionError, Token, TokenKind};
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::actor::MessagePurpose;
-use quorate_engine::events::{EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, Query, Selection};
+use quorate_engine::events::{EventSource, EventStatus, Query, Selection};
+use quorate_engine::fault::{NETWORK_FAULT_KINDS, NODE_FAULT_KINDS};
 use quorate_engine::retries::role_of;
 
 pub const FUNCTIONS: &[&str] = &[
@@ -170,7 +171,7 @@ fn parse_kinds(source: EventSource, cursor: &mut Cursor<'_, '_>, scope: &EventSc
         ),
         EventSource::Operations => ("kind of operation", Selection::OPERATION_KINDS.to_vec()),
         EventSource::Facts => ("kind of fact", protocol.facts.iter().map(|kind| kind.name).collect()),
-        EventSource::Faults => ("kind of fault", [&NETWORK_FAULT_KINDS[..], &NODE_FAULT_KINDS].concat()),
+        EventSource::Faults => ("kind of fault", [NETWORK_FAULT_KINDS, NODE_FAULT_KINDS].concat()),
         EventSource::ForcedWrites => unreachable!("forced writes take no kind"),
     };
     parse_names(cursor, noun, Some(&known))

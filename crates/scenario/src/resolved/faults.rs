@@ -7,12 +7,11 @@ use crate::text::clocks::ppm_json;
 use crate::text::divisions::needs_lists;
 use crate::text::latency::random_duration_json;
 use crate::text::schema::faults::{BITS, DEGRADE, FLAPPING};
-use crate::units::format_signed_duration;
 use quorate_engine::fault::{
     Behaviour, Degradation, DynamicTarget, Fault, Partition, TargetSelector, Trigger, TriggerEvent, UnsyncedTail,
 };
 use quorate_engine::id::NodeSet;
-use quorate_engine::time::{Nanos, format_duration};
+use quorate_engine::time::{Nanos, format_duration, format_signed_duration};
 use serde_json::{Value, json};
 
 pub(super) fn faults_json(plan: &Plan) -> Vec<Value> {

@@ -7,7 +7,7 @@
 //! 5. One module per section validates the values and builds its part of the plan.
 //!
 //! Invalid input is never corrected or ignored. Nothing here opens files: [`required_files`] lists the files that a scenario
-//! refers to, and the caller passes their contents to [`parse_with`].
+//! refers to, and the caller passes their contents to [`parse_with`](crate::scenario::parse_with).
 
 mod bottlenecks;
 mod branches;

@@ -139,11 +139,6 @@ pub(crate) fn to_thousandths(number: f64) -> Option<u32> {
     ((number * 1e3 - thousandths).abs() <= 1e-6).then_some(thousandths as u32)
 }
 
-/// The inverse of [`parse_signed_duration`].
-pub fn format_signed_duration(nanos: i64) -> String {
-    format_nanos(nanos.into())
-}
-
 /// Formats a signed duration of any length. Falls back to plain nanoseconds above 584 years.
 pub fn format_nanos(nanos: i128) -> String {
     let sign = if nanos < 0 { "-" } else { "" };
@@ -243,6 +238,7 @@ pub fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_engine::time::format_signed_duration;
 
     #[test]
     fn durations_are_exact() {

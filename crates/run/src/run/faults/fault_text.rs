@@ -4,11 +4,10 @@
 use super::fault_totals::ends_another_fault;
 use quorate_engine::FactKind;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::fault::{DynamicTarget, Fault, Partition, ScheduledFault, TargetSelector, UnsyncedTail};
+use quorate_engine::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector};
 use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::FaultRecord;
 use quorate_scenario::plan::{FaultAction, FaultEntry};
-use quorate_scenario::units::format_signed_duration;
 
 /// Describes an injected fault and the nodes that it hit. `facts` lists the statements that the protocol's nodes can make about
 /// themselves, such as "elected"; a fault can select its target by such a statement.
@@ -22,13 +21,12 @@ pub fn describe_injected(record: &FaultRecord, facts: &[FactKind]) -> String {
     let role = if ends_another_fault(fault) { "the same node".to_string() } else { describe_selector(target.selector, facts) };
     // A repeated fault may have hit a different node each time.
     let description = match hit_nodes.len() {
-        0 | 1 if ends_another_fault(fault) => describe(fault, describe_fixed_set),
-        0 | 1 if fault.affected_nodes() == Some(&hit_nodes) => format!("{} ({role})", describe(fault, describe_fixed_set)),
-        0 | 1 => format!("{} ({role}: {hit_nodes:#})", describe(fault, describe_fixed_set)),
-        _ => format!(
-            "{} ({hit_nodes:#} in turn)",
-            describe(template, |index, set| describe_dynamic_set(target, &role, index, set))
-        ),
+        0 | 1 if ends_another_fault(fault) => fault.describe(describe_fixed_set),
+        0 | 1 if fault.affected_nodes() == Some(&hit_nodes) => format!("{} ({role})", fault.describe(describe_fixed_set)),
+        0 | 1 => format!("{} ({role}: {hit_nodes:#})", fault.describe(describe_fixed_set)),
+        _ => {
+            format!("{} ({hit_nodes:#} in turn)", template.describe(|index, set| describe_dynamic_set(target, &role, index, set)))
+        }
     };
     with_trigger(description, &record.planned)
 }
@@ -36,10 +34,10 @@ pub fn describe_injected(record: &FaultRecord, facts: &[FactKind]) -> String {
 /// Describes a fault as scheduled. Nodes that are chosen during the run are named by their role.
 pub fn describe_planned(scheduled: &ScheduledFault, facts: &[FactKind]) -> String {
     let description = match &scheduled.target {
-        None => describe(&scheduled.fault, describe_fixed_set),
+        None => scheduled.fault.describe(describe_fixed_set),
         Some(target) => {
             let role = describe_selector(target.selector, facts);
-            describe(&scheduled.fault, |index, set| describe_dynamic_set(target, &role, index, set))
+            scheduled.fault.describe(|index, set| describe_dynamic_set(target, &role, index, set))
         }
     };
     with_trigger(description, scheduled)
@@ -79,52 +77,6 @@ fn describe_dynamic_set(target: &DynamicTarget, role: &str, index: usize, set: &
         _ => parts.push(format!("{set:#}")),
     }
     parts.join(", ")
-}
-
-/// Describes a fault. `describe_set` formats each of the fault's node sets, given its index and members.
-fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> String {
-    // Link faults have several node sets, which their match arms format individually.
-    let affected = fault.affected_nodes().map_or_else(String::new, |set| describe_set(0, set));
-    let to_factor = |thousandths: u32| f64::from(thousandths) / 1e3;
-    match fault {
-        Fault::Partition(_, Partition::Groups(groups)) => {
-            let sides: Vec<String> = groups.iter().enumerate().map(|(index, group)| describe_set(index, group)).collect();
-            format!("partition {}", sides.join(" | "))
-        }
-        Fault::Partition(_, Partition::OneWay(from, to)) => {
-            format!("one-way partition {} -/-> {}", describe_set(0, from), describe_set(1, to))
-        }
-        Fault::Heal(_) => "heal".to_string(),
-        Fault::Crash(_, UnsyncedTail::Lost) => format!("crash {affected}"),
-        Fault::Crash(_, UnsyncedTail::Torn) => format!("crash {affected}, unsynced records torn"),
-        Fault::Restart(_) => format!("restart {affected}"),
-        Fault::Pause(_) => format!("pause {affected}"),
-        Fault::Resume(_) => format!("resume {affected}"),
-        Fault::Leave(_) => format!("leave {affected}"),
-        Fault::Join(_) => format!("join {affected}"),
-        Fault::Slow(_, 1_000) => format!("hosts {affected} back to normal speed"),
-        Fault::Slow(_, thousandths) => format!("hosts {affected} slower by a factor of {}", to_factor(*thousandths)),
-        Fault::Degrade(_, degradation) => {
-            let arrow = if degradation.both_ways { "<->" } else { "->" };
-            let (from, to) = (describe_set(0, &degradation.from), describe_set(1, &degradation.to));
-            format!("degrade {from} {arrow} {to}{}", degradation.effects())
-        }
-        Fault::Mend(_) => "mend".to_string(),
-        Fault::SlowDisk(_, 1_000) => format!("disks {affected} back to normal speed"),
-        Fault::SlowDisk(_, thousandths) => format!("disks {affected} slower by a factor of {}", to_factor(*thousandths)),
-        Fault::FullDisk(_) => format!("disks {affected} full"),
-        Fault::RoomOnDisk(_) => format!("disks {affected} no longer full"),
-        Fault::Corrupt(_, 1) => format!("a bit flips on each disk of {affected}"),
-        Fault::Corrupt(_, bits) => format!("{bits} bits flip on each disk of {affected}"),
-        Fault::Wipe(_) => format!("wipe disks {affected}"),
-        Fault::ClockJump(_, by_ns) => {
-            format!("wall clocks {affected} jump by {}", format_signed_duration(*by_ns))
-        }
-        Fault::Drift(_, ppb) => format!("clocks {affected} drift at {ppb} ppb"),
-        Fault::UsualDrift(_) => format!("clocks {affected} back to normal drift"),
-        Fault::Byzantine(_, behaviour) => format!("byzantine {affected} ({behaviour})"),
-        Fault::Honest(_) => format!("{affected} no longer byzantine"),
-    }
 }
 
 /// Describes a fault without its time.

@@ -7,9 +7,9 @@ use crate::plan::{Ci, Plan};
 use crate::text::explore::UNSET;
 use quorate_engine::explore::Exploration;
 use crate::text::{clocks, disks};
-use crate::units::format_signed_duration;
 use quorate_engine::{clock::Spread, meter::WindowMargins, monitoring::AlertRule};
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander};
+use quorate_engine::time::format_signed_duration;
 
 /// The top-level keys of a scenario.
 pub const SCENARIO: &[Key] = TOP_LEVEL.keys;
