@@ -179,8 +179,15 @@
 //! assert_eq!(measure(&[None]), [("vote.decided", 0.0)]);
 //! ```
 
+#[doc(hidden)]
+pub use quorate_sdk::derived;
+use quorate_sdk::install_bundle;
+#[doc(no_inline)]
+pub use quorate_sdk::serde_json;
 #[doc(inline)]
-pub use quorate_sdk::*;
+pub use quorate_sdk::{
+    Footprint, Registry, ScenarioRun, ScenarioTest, checkers, engine, harness, library, objects, prelude, problems,
+};
 use std::path::Path;
 use std::process::ExitCode;
 

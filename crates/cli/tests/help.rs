@@ -48,10 +48,10 @@ fn every_example_parses() {
         let examples = examples(&command);
         assert!(examples.len() >= 2, "{command} has {examples:?}");
         for example in examples {
-            assert_eq!(quorate::check_command_line(&registry, &example), Ok(()), "{example:?}");
+            assert_eq!(quorate_sdk::check_command_line(&registry, &example), Ok(()), "{example:?}");
         }
     }
-    assert!(quorate::check_command_line(&registry, &["quorate", "run"].map(str::to_string)).is_err());
+    assert!(quorate_sdk::check_command_line(&registry, &["quorate", "run"].map(str::to_string)).is_err());
 }
 
 /// Some examples write files, so they run in a temporary folder that holds the scenarios, the docs, two results and a recording.

@@ -1,4 +1,4 @@
-//! A hash of a map that follows each change in constant time. See [`report_fingerprint`].
+//! A hash of a map that follows each change in constant time. See `report_fingerprint`.
 
 use crate::registry::{Job, JobError, Report};
 use quorate_engine::{Actor, Context, Wire};

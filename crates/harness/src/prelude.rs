@@ -34,5 +34,7 @@ pub use quorate_engine::{
     MessageKind, MessagePurpose, Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles,
     SignatureCosts, Signed, SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
 };
+#[doc(no_inline)]
 pub use serde_json::{self, json};
+#[doc(no_inline)]
 pub use std::collections::{BTreeMap, BTreeSet};

@@ -28,6 +28,9 @@ pub type Tracer = &'static (dyn Fn(&Job<'_>, TraceSelection) -> Result<Traced, J
 /// Returns what [`Protocol::run`] would.
 pub type Launcher = &'static (dyn Fn(&Job<'_>, &dyn Fn() -> String) -> Result<Report, JobError> + Sync + RefUnwindSafe);
 
+/// The type of [`Protocol::validate`].
+pub type Validator = fn(&Job<'_>) -> Result<(), JobError>;
+
 const NO_NODES: JobError = JobError::Unexplorable("the protocol has no nodes");
 
 /// An entry of the registry: a protocol in Rust, a class in Python, or the protocol whose nodes are programs. Commands read its
@@ -116,7 +119,7 @@ pub struct Protocol {
     /// Evaluates [`Declaration::counts_values`] for a job.
     pub counts_values: fn(&Job<'_>) -> bool,
     /// Finds the errors for which `run` would refuse a job, and starts no node. `None` if only a run finds them.
-    pub validate: Option<fn(&Job<'_>) -> Result<(), JobError>>,
+    pub validate: Option<Validator>,
     /// Takes the place of `run` for a measured job.
     pub launcher: Option<Launcher>,
     /// Simulates a job.

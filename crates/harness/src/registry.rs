@@ -8,7 +8,7 @@ pub use crate::footprint::Footprint;
 pub use crate::metric_info::{MetricInfo, Nature};
 pub use crate::observed::ObservedMetrics;
 use crate::options::{OptionError, Values};
-pub use crate::protocol::{Explorer, Launcher, Protocol, Runner, Tracer};
+pub use crate::protocol::{Explorer, Launcher, Protocol, Runner, Tracer, Validator};
 pub use crate::protocol_ref::ProtocolRef;
 use quorate_check::history::History;
 use quorate_engine::id::NodeId;

@@ -1,5 +1,5 @@
 //! The corrections that change what a stored run gives when it is repeated. Commands name them, so that the user can tell a
-//! corrected result from a false one. A new correction gets a row in [`CORRECTIONS`], and a case in `crates/cli/tests/stored/`.
+//! corrected result from a false one. A new correction gets a row in `CORRECTIONS`, and a case in `crates/cli/tests/stored/`.
 
 use quorate_engine::fault::Fault;
 use quorate_engine::random::Probability;

@@ -41,6 +41,7 @@ pub use quorate_harness::registry::{Footprint, Registry};
 pub use quorate_test::derived;
 #[doc(inline)]
 pub use quorate_test::{checkers, engine, harness, library, objects, prelude, problems};
+#[doc(no_inline)]
 pub use serde_json;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::ExitCode;

@@ -3,12 +3,6 @@
 #[doc(inline)]
 pub use quorate_engine::show_fields;
 
-/// Checks of each outgoing message and reply.
-pub mod actions {
-    #[doc(inline)]
-    pub use quorate_engine::actions::{Input, Reply, Step};
-}
-
 /// A node's log.
 pub mod disk {
     #[doc(inline)]

@@ -23,6 +23,7 @@ pub use quorate_harness::derived;
 pub use quorate_harness::{library, objects, prelude};
 pub use scenario_run::ScenarioRun;
 pub use scenario_test::{ScenarioTest, scenario};
+#[doc(no_inline)]
 pub use serde_json;
 
 /// The operations of a run's clients, as [`Report::history`](prelude::Report::history) holds them.

@@ -189,7 +189,7 @@ impl PointEvidence {
     }
 
     fn from_json(stored: &Value, rows_left: &mut usize) -> Option<PointEvidence> {
-        let outcomes = parse_list(&stored["outcomes"], |checks| Checks::from_json(checks))?;
+        let outcomes = parse_list(&stored["outcomes"], Checks::from_json)?;
         let runs = parse_repetitions(&stored["runs"], outcomes.len(), *rows_left)?;
         *rows_left -= runs.len();
         let notes =
@@ -197,7 +197,7 @@ impl PointEvidence {
         Some(PointEvidence {
             point: stored["point"].as_u64()?,
             first_row: stored["first_row"].as_u64()?,
-            expectations: parse_list(&stored["expectations"], |expectation| Expectation::from_stored(expectation))?,
+            expectations: parse_list(&stored["expectations"], Expectation::from_stored)?,
             not_applied: stored.get("not_applied").map_or(Some(Vec::new()), |list| parse_list(list, NotApplied::from_json))?,
             node_names: parse_list(&stored["node_names"], |name| name.as_str().map(str::to_string)),
             outcomes,

@@ -1,7 +1,7 @@
 //! A table compares published figures and common claims with *closed forms* (formulas that predict a value) and with measurements, cell by cell.
 //! Each row has a *measure*, the statistic to compute from the runs, such as `p99(op.latency)`.
 //!
-//! [`parse`] parses a table file. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
+//! [`parse()`] parses a table file. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
 //! The caller loads the scenarios, and [`TableScenarios::plan`] parses every measure and closed form for the scenario of its
 //! cell. The runs ([`TablePlan::jobs`]) may execute in any order, and [`TablePlan::report`] combines their results.
 //!

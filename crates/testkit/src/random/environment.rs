@@ -4,9 +4,8 @@ use super::dice::{Dice, time};
 use super::document::{entries, first_duration};
 use super::model::Tolerance;
 use quorate_engine::nemesis::FaultClass::{ClockJumps, Crashes, Delays, Duplicates, Loss};
-use quorate_engine::time::{MILLISECOND, Nanos};
+use quorate_engine::time::{MILLISECOND, Nanos, format_signed_duration};
 use quorate_harness::registry::Protocol;
-use quorate_scenario::units::format_signed_duration;
 use serde_json::{Value, json};
 
 /// Draws everything around the protocol. `faults` has the faults.

@@ -4,8 +4,7 @@ use super::dice::time;
 use super::environment::{Environment, either_way};
 use quorate_engine::nemesis::FaultClass::{self, Byzantine, ClockJumps, Crashes, Delays, Duplicates, Loss};
 use quorate_engine::nemesis::Reaction;
-use quorate_engine::time::Nanos;
-use quorate_scenario::units::format_signed_duration;
+use quorate_engine::time::{Nanos, format_signed_duration};
 use serde_json::{Value, json};
 
 /// A key of a fault, and its class. No fault model has the faults without a class.

@@ -172,7 +172,7 @@ impl Drawing<'_> {
                 curves.push(curve.with_legend(Some(label)).with_dashes(dashes));
             }
             if has_lines && rank.is_some() && mark == Mark::Line {
-                dash_entries.push(Curve::from(legend_entry(measure_label, Mark::Band)).with_dashes(rank));
+                dash_entries.push(legend_entry(measure_label, Mark::Band).with_dashes(rank));
             }
         }
         curves.extend(dash_entries);

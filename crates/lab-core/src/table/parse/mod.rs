@@ -1,6 +1,6 @@
 //! Parses table files, which compare measurements with published values. There are two special forms: a museum lists published
 //! bugs, and a comparison measures protocols against each other. An expression in a table file depends on the scenario of its
-//! cell, so it stays an [`UnparsedValue`] until the scenarios have been parsed.
+//! cell, so it stays an `UnparsedValue` until the scenarios have been parsed.
 
 mod comparison;
 mod prices;

@@ -145,7 +145,7 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, Cli
     };
     let runs = groups.iter_mut().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
     let chart = match kind {
-        Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?.into(),
+        Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?,
         None => match default_chart(&groups[0].plan, &runs) {
             Ok(chart) => chart,
             // Runs without operations or updates, such as elections, still have messages to show.
@@ -167,7 +167,7 @@ fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Draw
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let values: Vec<_> = runs.iter().map(|(name, runs)| (name.clone(), runs.iter().map(|(_, value)| *value).collect())).collect();
     let figure = figure.draw(&groups[0].plan.name, &values).map_err(|reason| no_figure(flags, &reason))?;
-    Ok(with_caveats(figure.into(), groups, text, result_digest(&runs, |(digest, _)| *digest, true)))
+    Ok(with_caveats(figure, groups, text, result_digest(&runs, |(digest, _)| *digest, true)))
 }
 
 fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) -> Result<Drawn, CliError> {

@@ -32,7 +32,7 @@ pub(super) fn defaults(call: &Values) -> Vec<(&'static str, OptionValue)> {
         Preset::None => Vec::new(),
         Preset::Envoy => [envoy(call), ejection(call)].concat(),
         Preset::Grpc => [grpc(call), ejection(call)].concat(),
-        Preset::Resilience4j => [&RESILIENCE4J[..], &[("backoff-multiplier", OptionValue::Float(1.0))]].concat(),
+        Preset::Resilience4j => [RESILIENCE4J, &[("backoff-multiplier", OptionValue::Float(1.0))]].concat(),
     }
 }
 
