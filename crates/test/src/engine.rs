@@ -1,7 +1,7 @@
 //! The simulator's types that hooks and results mention, beyond those of the [prelude](crate::prelude).
 
 #[doc(inline)]
-pub use quorate_engine::show_fields;
+pub use quorate_engine::{Peers, SharedContent, actor::TimerRole, observations::Observations, random::Probability, show_fields};
 
 /// A node's log.
 pub mod disk {
@@ -18,12 +18,12 @@ pub mod explore {
 /// Faults, and when they were in effect.
 pub mod fault {
     #[doc(inline)]
-    pub use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
+    pub use quorate_engine::fault::{Behaviour, Degradation, Fault, Partition, ScheduledFault, UnsyncedTail};
 
     /// Which nodes were down or cut off, and when.
     pub mod timeline {
         #[doc(inline)]
-        pub use quorate_engine::fault::timeline::FaultTimeline;
+        pub use quorate_engine::fault::timeline::{Episode, FaultTimeline, Impairment, Obstacle, Period, Periods};
     }
 }
 

@@ -12,13 +12,13 @@ pub mod deadlines {
 /// Findings of a protocol's own checks.
 pub mod judge {
     #[doc(inline)]
-    pub use quorate_harness::judge::{Status, overdue};
+    pub use quorate_harness::judge::{Status, consistency_findings, overdue};
 }
 
 /// Rules about a protocol's options.
 pub mod options {
     #[doc(inline)]
-    pub use quorate_harness::options::{Caution, OptionRules, conditions};
+    pub use quorate_harness::options::{Caution, OptionRules, OptionType, Tables, conditions};
 }
 
 /// Metrics for each part of a system.
