@@ -46,6 +46,8 @@ impl Graph {
 }
 
 /// Recognises the format by the content.
+// The playground loads this code on demand, and finds it by its name.
+#[inline(never)]
 pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Graph, Diagnostic> {
     let graph = if gml::is_gml(text) {
         gml::parse_graph(text, warnings)?
