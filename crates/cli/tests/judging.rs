@@ -1,6 +1,8 @@
 //! Tests the rules by which every protocol is judged: in idle runs, under lasting faults, and in runs that are too short.
 
-use crate::common::{TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, root, sample, select, words};
+use crate::common::{
+    TestFolder, assert_contains, assert_says, collapse_whitespace, effort, is_thorough, root, sample, scenario, select, words,
+};
 use quorate::prelude::Verdict;
 use quorate_harness::judge::verdict::WORDING;
 use quorate_harness::judge::{Finding, Status};
@@ -246,4 +248,11 @@ fn show_and_the_full_report_give_the_values_of_a_preset() {
         (digest(&copy.stdout), copy.stderr.as_str()),
         (digest(&command(&format!("budget --format json {shorter}")).1), "")
     );
+}
+
+#[test]
+fn a_report_of_many_runs_gives_the_whole_reason_for_an_unpromised_violation() {
+    let file = scenario("election/ring-network-swarm.toml");
+    let output = crate::common::run(&["run", &file, "--set", "schema=2", "--seed", "77", "--seeds", "8"]);
+    assert_says(&output, 0, &["but messages were lost (partition: 78))"]);
 }

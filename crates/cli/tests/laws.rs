@@ -45,6 +45,10 @@ fn a_time_says_how_many_waits_it_leaves_out() {
         assert_contains(&text(stuck, flags), &["ms*", "outbox.lag_p99: 8 of 10 waits had not ended, after up to 17s"]);
     }
     assert_contains(&text(stuck, "--seeds 2 --columns outbox.lag"), &["16 of 20 waits had not ended, after up to 17s"]);
+    // Half of these seeds deliver their one update before the partition.
+    let sometimes = "duration = '20s'\nnodes = 3\nprotocol = 'outbox'\nnetwork.latency.uniform = ['1ms', '900ms']
+        faults = [{ at = '2500ms', partition.isolate = 0 }]\nworkload.updates = { at = '1500ms', from = 0 }";
+    assert_contains(&text(sometimes, "--seeds 8 --columns outbox.lag"), &["in 4 of 8 runs, 4 of 4 waits had not ended"]);
 }
 
 #[test]

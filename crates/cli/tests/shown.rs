@@ -257,6 +257,12 @@ fn a_bound_that_nothing_could_miss_is_undecided() {
 }
 
 #[test]
+fn no_update_counts_as_kept_unless_the_protocol_reports_it() {
+    let outbox = "duration = '3s'\nnodes = 3\nprotocol = 'outbox'\nworkload.updates = { at = '1s', from = 0 }\n";
+    check(outbox, "run", &[], &[("updates.lost == 0", 3, "does not report which it accepted")]);
+}
+
+#[test]
 fn hung_operations_leave_a_count_of_operations_undecided() {
     let claims = ["operations(status = unknown) == 0", "operations(status = ok) / operations() >= 99%"];
     let busy = [

@@ -44,8 +44,8 @@ pub struct Coverage {
     resolution: Nanos,
     /// In the order of [`LIMITS`].
     limits: [u64; LIMITS.len()],
-    /// The waits that outlasted their runs, and all waits of those runs.
-    waits: [u64; 2],
+    /// The runs with waits that outlasted them, those waits, and all waits of those runs.
+    waits: PooledShare,
     oldest_wait: Option<Nanos>,
     /// In the order of [`SHARES`].
     shares: [PooledShare; SHARES.len()],
@@ -86,7 +86,7 @@ impl Coverage {
                 Omission::UpperBound(resolution) => self.resolution = self.resolution.max(resolution),
                 Omission::Limit(limit) => self.limits[limit as usize] = before.limits[limit as usize] + 1,
                 Omission::UnfinishedWaits { count, total, oldest } if self.waits == before.waits => {
-                    self.add_waits([count, total], oldest)
+                    self.add_waits(PooledShare { runs: 1, count, total }, oldest)
                 }
                 Omission::Share(Share { kind, count, total }) if self.shares[kind as usize] == before.shares[kind as usize] => {
                     self.shares[kind as usize].add(PooledShare { runs: 1, count, total })
@@ -96,8 +96,8 @@ impl Coverage {
         }
     }
 
-    fn add_waits(&mut self, [count, total]: [u64; 2], oldest: Option<Nanos>) {
-        self.waits = [self.waits[0] + count, self.waits[1] + total];
+    fn add_waits(&mut self, waits: PooledShare, oldest: Option<Nanos>) {
+        self.waits.add(waits);
         self.oldest_wait = self.oldest_wait.max(oldest);
     }
 
@@ -158,17 +158,22 @@ impl Coverage {
         let shares =
             shares.map(|(&(kind, ..), PooledShare { runs, count, total })| (runs, Omission::Share(Share { kind, count, total })));
         for (runs, omission) in limits.chain(shares).filter(|(runs, _)| *runs > 0) {
-            let scope = if runs < self.runs { format!("in {}, ", runs_among(runs, self.runs)) } else { String::new() };
-            remarks.push(scope + &note_on(omission));
+            remarks.push(self.scope_of(runs) + &note_on(omission));
         }
         remarks.extend((self.resolution > 0).then(|| note_on(Omission::UpperBound(self.resolution))));
-        let ([count, total], oldest) = (self.waits, self.oldest_wait);
+        let PooledShare { runs, count, total } = self.waits;
+        let oldest = self.oldest_wait;
         if count > 0 && (oldest.is_some() || count as f64 >= UNFINISHED_SHARE_MIN * total as f64) {
-            remarks.push(note_on(Omission::UnfinishedWaits { count, total, oldest }));
+            remarks.push(self.scope_of(runs) + &note_on(Omission::UnfinishedWaits { count, total, oldest }));
         }
         remarks.extend(self.unanswered.map(|unanswered| format!("the latency {unanswered}")));
         remarks
             .extend(self.refused.map(|percent| format!("the latency includes refusals, which are {percent} % of the answers")));
         remarks
+    }
+
+    /// The start of a remark that is about only so many of the runs.
+    fn scope_of(&self, runs: u64) -> String {
+        if runs < self.runs { format!("in {}, ", runs_among(runs, self.runs)) } else { String::new() }
     }
 }

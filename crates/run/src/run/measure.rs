@@ -222,9 +222,16 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "leader.recovery" => outcome.leaderless.recovery.map(seconds),
         "events.total" => count(outcome.events),
         "updates.lost" if convergence.missing == 0 && has_reused_update_id(outcome) => None,
+        "updates.lost" if convergence.replicated && has_unreported_updates(plan, outcome) => None,
         "updates.lost" => count(u64::from(convergence.missing)).filter(|_| *measures_updates),
         _ => return None,
     })
+}
+
+/// Whether updates were acknowledged although no replica reported that it accepted one. Their loss would not show.
+pub(crate) fn has_unreported_updates(plan: &Plan, outcome: &Outcome) -> bool {
+    let mut writes = operations(plan, outcome, Access::Write);
+    !plan.protocol.is_opaque && outcome.convergence.updates.is_empty() && writes.any(|write| write.status == OperationStatus::Ok)
 }
 
 /// The loss of an update whose id another has does not show.

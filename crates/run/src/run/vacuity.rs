@@ -2,6 +2,7 @@
 
 use super::RunReport;
 use super::faults::{describe_step, fault_text};
+use super::measure::has_unreported_updates;
 use super::measure::{fault_times, operations};
 use crate::measure::untested::{TestSubject, Untested};
 use quorate_check::Verdict;
@@ -79,6 +80,11 @@ impl RunReport<'_> {
         let is_bounded = |names: &[&str]| inputs.iter().any(|input| names.contains(&&*input.name));
         if is_bounded(&["updates.lost"]) && !self.has_acknowledged_update() {
             return Some("no update was acknowledged, so none could be lost".to_string());
+        }
+        if is_bounded(&["updates.lost"]) && has_unreported_updates(self.plan, &self.outcome) {
+            return Some(
+                "updates succeeded, but the protocol does not report which it accepted, so no loss would show".to_string(),
+            );
         }
         if is_bounded(&["availability.recovery", "reads.recovery", "writes.recovery"]) && !self.has_operation_after_fault() {
             return Some("no operation followed a fault, so there was nothing to recover".to_string());

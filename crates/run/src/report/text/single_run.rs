@@ -14,6 +14,7 @@ use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
 use crate::report::synopsis::Synopsis;
 use crate::run::is_required;
+use crate::run::measure::has_unreported_updates;
 use crate::run::sides::Sides;
 use crate::run::{RunReport, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
@@ -125,13 +126,15 @@ impl RunReport<'_> {
             let rounds = convergence.rounds.map(|rounds| count_with_noun(rounds, "round"));
             let rounds = rounds.map_or_else(String::new, |rounds| format!(" ({rounds} of {})", format_duration(round_length)));
             let completeness_note = match (convergence.missing, convergence.gone) {
+                _ if has_unreported_updates(self.plan, &self.outcome) => String::new(),
                 (0, 0) => " and held every acknowledged update".to_string(),
                 (0, _) => " and held every acknowledged update that survived".to_string(),
                 (missing, _) => format!(" on a state without {}, which the protocol may lose", count_updates(missing)),
             };
             let (time, since) = (format_nanos(time), format_nanos(since.0));
+            let origin = if has_unreported_updates(self.plan, &self.outcome) { "the start" } else { "the last update" };
             section.add_text(format!(
-                "{time} after the last update{rounds}: from {since} on, {live_replicas} agreed{completeness_note}{gone}"
+                "{time} after {origin}{rounds}: from {since} on, {live_replicas} agreed{completeness_note}{gone}"
             ));
         } else {
             section.add_text(format!(
