@@ -103,6 +103,12 @@ const CORRECTIONS: &[Correction] = &[
         },
     },
     Correction {
+        name: "unreported-updates",
+        text: "updates.lost has no value if the replicas report their states, but no update that they accept",
+        after: [0, 1, 6],
+        can_cause: |_, change| change == Change::Metric("updates.lost"),
+    },
+    Correction {
         name: "faults-over-hops",
         text: "a fault between two named nodes acts on their messages, also over several hops",
         after: [0, 1, 6],
