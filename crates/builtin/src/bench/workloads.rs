@@ -13,15 +13,18 @@ use quorate_engine::stepper::{Stepper, start_stepper};
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_harness::prelude::{Message, Timer, Wire};
 
-/// Starts a simulation with latencies of 1 to 10 ms. Both groups of the partition contain all nodes, because the engine would
-/// ignore a partition with a single group.
 pub(super) fn start<A: Actor<Options = (), Request = ()>, O: Observer + 'static>(nodes: u32) -> Box<dyn Stepper> {
+    start_stepper::<A, O>(&setup(nodes), &())
+}
+
+/// A network with latencies of 1 to 10 ms. Both groups of the partition contain all nodes, because the engine would
+/// ignore a partition with a single group.
+pub(super) fn setup(nodes: u32) -> Setup {
     assert!(nodes >= 6, "heartbeats go to five peers, so six nodes are required, got {nodes}");
     let all_nodes = Partition::Groups(vec![NodeSet::range(0, nodes); 2]);
     let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 10 * MILLISECOND };
     let faults = vec![ScheduledFault::new(Time::ZERO, Fault::Partition(0, all_nodes))];
-    let setup = Setup { faults, ..Setup::plain(SEED, nodes, 1_000_000 * SECOND, latency) };
-    start_stepper::<A, O>(&setup, &())
+    Setup { faults, ..Setup::plain(SEED, nodes, 1_000_000 * SECOND, latency) }
 }
 
 /// The ping-pong message, which counts its hops. The gossip workload reuses it as the rumor.

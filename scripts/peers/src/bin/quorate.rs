@@ -9,6 +9,7 @@ mod workloads;
 use peers::{NODES, SEED, Workload};
 use quorate_engine::Actor;
 use quorate_engine::ledger::Ledger;
+use quorate_engine::simulate::Simulation;
 
 fn main() {
     match peers::arguments() {
@@ -18,7 +19,7 @@ fn main() {
 }
 
 fn run<A: Actor<Options = (), Request = ()>>(messages: u64) {
-    let mut simulation = workloads::start::<A, Ledger>(NODES);
+    let mut simulation = Simulation::<A, Ledger>::new(&workloads::setup(NODES), &(), Vec::new());
     peers::measure(|| {
         let mut delivered = 0;
         while delivered < messages {
