@@ -133,7 +133,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 /// - `range = 1..=100`: the inclusive range of valid integers, floats or durations. Required for integers and floats.
 /// - `name = "…"`: overrides the name used in scenarios.
 /// - `when = …`: the condition under which the option, or each option of a group, has an effect, such as
-///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::options::conditions`. A scenario that sets
+///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::harness::options::conditions`. A scenario that sets
 ///   the option without it gets a warning.
 /// - `tunes = ResendInterval`: a variant of `Tuning`, so that a report names the option if it makes a run slow or costly.
 /// - `preset = path`: in a named table, the option selects defaults for the others: `fn(&Values) -> Vec<(&str, OptionValue)>`.
@@ -145,7 +145,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 ///
 /// `#[options(finalize = path)]` on the struct names a function that fills in computed fields and validates combinations:
 /// `fn(&mut Options, &Job) -> Result<(), OptionError>`. `#[options(table = "KEY.NAME")]` declares the options of tables that the
-/// scenario names; see `quorate::options::Tables`.
+/// scenario names; see `quorate::harness::options::Tables`.
 #[proc_macro_derive(Options, attributes(option, options))]
 pub fn derive_options(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), options::derive)
@@ -158,7 +158,7 @@ pub fn derive_options(input: TokenStream) -> TokenStream {
 /// The body must not `return`, and has these statements:
 ///
 /// - `count!("name", value)`, and likewise `number!`, `share!`, `bytes!`, `seconds!` and `latency!`; see
-///   `quorate::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
+///   `quorate::harness::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
 ///   With `#[harm]` after the doc comment, the short report shows the metric whenever it is not 0.
 /// - `fact_count!("name", &report.outcome, "kind")`: another name for the measure `facts(kind = …)`.
 /// - `shared!(INFO, value)`: a metric that a constant of the type `MetricInfo` declares.

@@ -1,4 +1,4 @@
-//! The result of a check, as data. The engine only carries findings: `quorate::judge` makes them, and turns them into text.
+//! The result of a check, as data. The engine only carries findings: `quorate_harness::judge` makes them, and turns them into text.
 
 #![warn(missing_docs)]
 

@@ -7,8 +7,7 @@ use crate::id::{NodeId, NodeSet};
 /// The roles of a run, in the order of their declaration. A node has at most one role, and keeps it for the whole run.
 ///
 /// ```
-/// use quorate_engine::{NodeId, NodeSet, Roles};
-///
+/// # use quorate_engine::{NodeId, NodeSet, Roles};
 /// let roles = Roles::default().with("balancer", NodeSet::range(0, 1)).with("server", NodeSet::range(1, 5));
 /// assert_eq!(roles.role_of(NodeId(3)), Some("server"));
 /// assert_eq!(roles.nodes_of("server").len(), 4);

@@ -26,8 +26,7 @@ use std::sync::Arc;
 /// Optional settings of a run. The default changes nothing.
 ///
 /// ```
-/// use quorate_engine::setup::Settings;
-///
+/// # use quorate_engine::setup::Settings;
 /// let mut settings = Settings { ordered_links: true, ..Settings::default() };
 /// settings.ordered_classes.insert("radio".to_string(), false);
 /// assert!(settings.is_ordered("plain") && !settings.is_ordered("radio"));

@@ -14,8 +14,7 @@
 //! | [`ForcedWrites`] | each forced write covers a new record, and group commit has only one in progress |
 //!
 //! ```
-//! use quorate_harness::costs::Budget;
-//!
+//! # use quorate_harness::costs::Budget;
 //! let mut votes = Budget::default();
 //! // Each request allows one vote.
 //! votes.grant("n1", 1);

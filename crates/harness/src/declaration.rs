@@ -147,7 +147,7 @@ pub trait Declaration: 'static {
     }
 
     /// Whether a check needs to have seen how the nodes reached their states. It is not judged in a scenario with `[initial]`.
-    /// `converges` and `verified` always are.
+    /// `converges` and `verified` always are. By default, every other check needs the past.
     fn needs_past(_check: &str) -> bool {
         true
     }

@@ -12,9 +12,8 @@
 //! | [`Capacity`] | no more than so many things are held at once |
 //!
 //! ```
-//! use quorate_engine::Time;
-//! use quorate_harness::invariants::NeverFalls;
-//!
+//! # use quorate_engine::Time;
+//! # use quorate_harness::invariants::NeverFalls;
 //! let mut terms = NeverFalls::default();
 //! assert_eq!(terms.check("n1", 5, Time(1_000_000), "its term"), Ok(()));
 //! assert_eq!(terms.check("n1", 4, Time(2_000_000), "its term").unwrap_err(), "its term is 4, and was 5 at 1ms");

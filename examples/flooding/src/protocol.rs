@@ -1,5 +1,4 @@
-//! Broadcast by flooding: a node that receives a new message sends it to all its neighbours, and resends it until they
-//! acknowledge it.
+//! A broadcast. A node that receives a new message sends it to all its neighbours, and resends it until they acknowledge it.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;

@@ -32,8 +32,7 @@ impl FaultClass {
 /// The faults under which a protocol keeps its guarantees.
 ///
 /// ```
-/// use quorate_engine::nemesis::{FaultClass, FaultModel};
-///
+/// # use quorate_engine::nemesis::{FaultClass, FaultModel};
 /// let model = FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps);
 /// assert!(model.tolerates(FaultClass::Loss) && !model.tolerates(FaultClass::ClockJumps));
 /// assert!(!model.tolerates(FaultClass::Byzantine) && model.with_byzantine(1).tolerates(FaultClass::Byzantine));

@@ -68,8 +68,7 @@ pub trait Wire {
     /// The derives write this method. By default a value has no fields, so that liars can only swap it for one that they have seen.
     ///
     /// ```
-    /// use quorate_engine::wire::{FieldVisitor, Sink, Wire};
-    ///
+    /// # use quorate_engine::wire::{FieldVisitor, Sink, Wire};
     /// #[derive(Clone)]
     /// struct Put { key: u32, value: u64 }
     ///
@@ -111,8 +110,7 @@ pub(crate) fn digest_and_value_count(content: &(impl Wire + ?Sized)) -> (u64, u6
 /// The size of each value that a client writes. A value is a `u64` in memory and in the encoding, whatever size it counts with.
 ///
 /// ```
-/// use quorate_engine::wire::{Sink, ValueSize, Wire};
-///
+/// # use quorate_engine::wire::{Sink, ValueSize, Wire};
 /// struct Put { key: u32, value: u64 }
 ///
 /// impl Wire for Put {

@@ -1,8 +1,7 @@
 //! When an option applies. A scenario that sets an option whose condition is not met gets a warning.
 //!
 //! ```
-//! use quorate_harness::options::conditions::{above, is, is_on};
-//!
+//! # use quorate_harness::options::conditions::{above, is, is_on};
 //! let condition = is("queue", "codel").or(is_on("breaker").and(above("attempts", 1)));
 //! assert_eq!(condition.to_string(), "queue = \"codel\", or breaker = true and attempts above 1");
 //! ```
