@@ -4,7 +4,7 @@
 use quorate_engine::fault::Fault;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
-use quorate_harness::registry::Nature;
+use quorate_harness::registry::{Nature, Protocol};
 use quorate_run::measure::Unanswered;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
@@ -106,7 +106,11 @@ const CORRECTIONS: &[Correction] = &[
         name: "unreported-updates",
         text: "updates.lost has no value if the replicas report their states, but no update that they accept",
         after: [0, 1, 6],
-        can_cause: |_, change| change == Change::Metric("updates.lost"),
+        can_cause: |plan, change| {
+            let is_of_user = plan.protocol.family == Protocol::EMPTY.family;
+            let is_affected = ["global-coordinator", "hybrid-counter", "proof-of-stake"].contains(&plan.protocol.name);
+            change == Change::Metric("updates.lost") && (is_of_user || is_affected)
+        },
     },
     Correction {
         name: "faults-over-hops",
