@@ -12,13 +12,21 @@ import tempfile
 import zipfile
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 import golden
 from golden import ROOT, Failure, Quorate
 
 CORRECTIONS = "scripts/released-corrections.tsv"
-#: Stands in the place of a digest if the run is the same, and a correction has changed its verdict.
+#: Follows the digest, or replaces one that has not changed, if the run no longer holds.
 VERDICT = "verdict"
+
+
+class Outcome(NamedTuple):
+    """What a released scenario gives today."""
+
+    digest: str
+    holds: bool = True
 
 
 def extract(commit: str, folder: Path) -> None:
@@ -29,24 +37,24 @@ def extract(commit: str, folder: Path) -> None:
         archive.extractall(folder)
 
 
-def parse_corrections(text: str, released: dict[str, str]) -> dict[str, str]:
-    """The new digest of each corrected scenario, or VERDICT."""
+def parse_corrections(text: str, released: dict[str, str]) -> dict[str, Outcome]:
+    """The outcome of each corrected scenario."""
     corrected = {}
     for number, line in enumerate(text.splitlines(), 1):
         if not line or line.startswith("#"):
             continue
         place = f"{CORRECTIONS}:{number}"
-        entry = re.fullmatch(rf"(\S+)\t([0-9a-f]+|{VERDICT})\t\S.*", line)
+        entry = re.fullmatch(rf"(\S+)\t(?!\t)([0-9a-f]+)? ?({VERDICT})?\t\S.*", line)
         if not entry:
             raise Failure(f"{place}: write a scenario, its new digest and the reason, with tabs")
-        name, digest = entry.groups()
+        name, digest, verdict = entry.groups()
         if name not in released:
             raise Failure(f"{place}: the release has no scenario {name}; remove the line")
         if digest == released[name]:
             raise Failure(f"{place}: {name} has this digest in the release; remove the line")
         if name in corrected:
             raise Failure(f"{place}: {name} is listed twice; remove one line")
-        corrected[name] = digest
+        corrected[name] = Outcome(digest or released[name], holds=not verdict)
     return corrected
 
 
@@ -83,7 +91,7 @@ def changed_scenarios(release: Path, current: Path) -> set[str]:
 
 
 def check_changed_verdict(quorate: Quorate, scenario: str, digest: str) -> None:
-    """Requires that the run is the release's, and no longer holds."""
+    """Requires that the run has this digest, and no longer holds."""
     report = quorate.report("run", scenario)
     if report["digest"] != digest:
         raise Failure(f"the digest is {report['digest']} instead of {digest}")
@@ -97,14 +105,13 @@ def check(commit: str, quorate: Quorate, only_changed: bool) -> int:
     corrected = parse_corrections((ROOT / CORRECTIONS).read_text(encoding="utf-8"), released)
     selected = changed_scenarios(quorate.folder, ROOT) if only_changed else set(released)
     checks = {}
-    for name, digest in (released | corrected).items():
+    outcomes = {name: Outcome(digest) for name, digest in released.items()} | corrected
+    for name, outcome in outcomes.items():
         # A corrected scenario always runs, so that a stale entry fails.
         if name in selected or name in corrected:
             label = f"{name} (listed as corrected)" if name in corrected else name
-            if digest == VERDICT:
-                checks[label] = partial(check_changed_verdict, quorate, f"scenarios/{name}", released[name])
-            else:
-                checks[label] = partial(golden.check_digest, quorate, f"scenarios/{name}", digest)
+            check_run = golden.check_digest if outcome.holds else check_changed_verdict
+            checks[label] = partial(check_run, quorate, f"scenarios/{name}", outcome.digest)
     subject = f"{len(checks)} of the {len(released)} scenarios of {commit}"
     advice = f"A released file must hold and keep its run. {CORRECTIONS} lists the exceptions."
     problems = [

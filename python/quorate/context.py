@@ -219,6 +219,10 @@ class Context:
         """Forces the log to disk. `on_synced` follows, and nothing waits for it."""
         self._effects.append((SYNC,))
 
+    def send_when_durable(self, to: int, message: Any) -> None:
+        """Forces the log to disk, and then sends the message. Nothing else waits. Sent to the node itself, it is a callback."""
+        self._effects.append((SYNC, self._node(to), self._kinds[type(message)], self._encode(message)))
+
     def reply(self, request: Request, answer: Any = None) -> None:
         """Answers a client. The class of the request says which answer it needs, if any."""
         wanted, form = ANSWERS.get((self._declaration.offers, type(request)), ("no answer", "?"))

@@ -18,7 +18,7 @@ MISTAKES = {
 
 #: Textbook bugs: the model, the right text, the wrong one, and the check of its swarm that must fail.
 EDITS = [
-    ("paxos", "            if ballot > promised:\n                self.save(ctx, request)\n", "", "agreement"),
+    ("paxos", "            if ballot > promised:\n                ctx.append(request)\n", "", "agreement"),
     ("raft", "ctx.save((term, voted_for))", "ctx.save((term, None))", "election-safety"),
     ("raft", "if not self.has_entry(entry.index, entry.term):", "if True:", "committed-entries-stay"),
     ("gossip", "theirs if self.is_later(theirs, ours) else ours", "theirs", "later-write-wins"),
@@ -47,6 +47,14 @@ class Models(InFolder):
                 known, mine = (json.loads(self.output(*command, "--case", case))["metrics"] for case in ("original", "mine"))
                 for measure in ("cost.messages", "cost.syncs"):
                     self.assertAlmostEqual(mine[measure], known[measure], delta=0.05 * known[measure])
+
+    def test_raft_agrees_with_its_original_on_a_busy_disk(self) -> None:
+        self.output("new", "busy", "--from", "raft", "--protocol-in", "python")
+        settings = ("faults=[]", "disks.sync=10ms", "workload.clients[0].rate=100/s", "workload.clients[0].until=2s", "duration=3s")
+        command = ["run", "busy/scenario.toml", "--allow-programs", "--format=json", *(f"--set={setting}" for setting in settings)]
+        known, mine = (json.loads(self.output(*command, "--case", case))["metrics"] for case in ("original", "mine"))
+        for measure in ("op.latency_p50", "propagation.p50", "cost.syncs"):
+            self.assertAlmostEqual(mine[measure], known[measure], delta=0.1 * known[measure])
 
     def test_the_swarms_catch_textbook_bugs_in_their_first_seeds(self) -> None:
         for index, (original, right, wrong, check) in enumerate(EDITS):

@@ -122,7 +122,6 @@ def harmless(protocol: Protocol) -> Iterator[Trial]:
                 renamed = re.sub(f'("|region:){re.escape(region)}"', f'\\1z-{region}"', renamed)
             changes |= {
                 "nanoseconds": scaled(base, 1),
-                "schema-1": base | {"schema": 1},
                 "renamed": json.loads(renamed) | {"name": "y"},
                 "measured": base | {"measures": {"m": "messages(during = 0s..1ms) + operations(status = started)"}},
             }

@@ -63,7 +63,9 @@ class Golden(unittest.TestCase):
             self.check(expected, golden.read_digests, folder_with(self, {DIGESTS: text}))
 
     def test_a_correction_has_a_reason_and_is_not_stale(self) -> None:
-        self.assertEqual(released.parse_corrections("# x\na\t2\twhy\n", {"a": "1"}), {"a": "2"})
+        for change, outcome in [("2", ("2", True)), ("verdict", ("1", False)), ("2 verdict", ("2", False))]:
+            corrections = released.parse_corrections(f"# x\na\t{change}\twhy\n", {"a": "1"})
+            self.assertEqual(corrections, {"a": outcome})
         for text, expected in [
             ("a\t2\t", "the reason"),
             ("b\t2\twhy", "no scenario b"),

@@ -50,7 +50,7 @@ fn validate_reports_all_errors_and_lists_valid_files() {
 fn validate_checks_protocol_options() {
     let file = scenario("crdt/counter-growing.toml");
     let output = run(&["validate", &file, "--set", "workload.updates.amount=-1"]);
-    check(&output, 2, &["counter-growing.toml:50:2: error: workload: ", "cannot decrease"]);
+    check(&output, 2, &["counter-growing.toml:49:2: error: workload: ", "cannot decrease"]);
 }
 
 #[test]
@@ -329,14 +329,11 @@ fn new_scenarios_are_valid_and_hold_for_every_protocol() {
 }
 
 #[test]
-fn show_and_describe_give_the_defaults_of_both_schemas() {
-    let text = "schema = 2\nname = 'x'\nduration = '1s'\nnodes = 1\nprotocol.program.command = 'true'";
-    let difference = "protocol.program.start-spread: \"0s\" and \"1s\"";
+fn show_and_describe_give_the_same_defaults() {
+    let text = "name = 'x'\nduration = '1s'\nnodes = 1\nprotocol.program.command = 'true'";
     let shown = TestFolder::with("x.toml", text).run(&["show", "x.toml"]).success();
-    assert_contains(&shown, &["schema = 2", "start-spread = \"1s\"", "file-system = \"ext4\"", difference]);
-    assert_contains(&run(&["describe", "schema"]).success(), &[difference, "retries.refusals: false and true"]);
-    let option = &run(&["describe", "start-spread", "--format", "json"]).json()[0];
-    assert_eq!([&option["default"], &option["default_in_schema_2"]], ["0s", "1s"]);
+    assert_contains(&shown, &["schema = 2", "start-spread = \"1s\"", "file-system = \"ext4\""]);
+    assert_eq!(run(&["describe", "start-spread", "--format", "json"]).json()[0]["default"], "1s");
 }
 
 #[test]

@@ -12,7 +12,7 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
     let [ring_with_crash, ring_with_cut] = [crash, cut].map(|fault| format!("{fault}\nnetwork.topology = 'ring'"));
     let (bound, held) = (Change::Expectation("e"), Change::Verdict(VerdictStatus::Held));
     let undecided = Change::Verdict(VerdictStatus::Undecided);
-    let cases: [(&str, &str, &[Change<'_>], &str); 16] = [
+    let cases: [(&str, &str, &[Change<'_>], &str); 17] = [
         ("0.1.5", "", &[Change::Metric("cost.messages")], "headline-measures"),
         ("0.1.6", "", &[Change::Metric("cost.messages")], ""),
         ("0.1.6", "expect.e = 'rate(converges) > 90%'", &[held], "statistics-over-seeds"),
@@ -24,14 +24,18 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
         ("0.1.6", "", &[undecided], "nothing-tested"),
         ("0.1.7", "", &[undecided], ""),
         ("0.1.6", "", &[held], ""),
+        ("0.1.7", "", &[Change::Run], "first-resend"),
         ("0.1.6", &ring_with_cut, &[Change::Run, undecided], "faults-over-hops"),
         ("0.1.6", &ring_with_crash, &[Change::Run], ""),
         ("0.1.6", cut, &[Change::Run], ""),
-        ("0.1.6", "draw.only = ['nodes']\nexpect.e = 'messages.total < 9'", &[Change::Run], "drawn-bounds"),
+        ("0.1.6", "draw.only = ['nodes']\nexpect.e = 'messages.total < 9'", &[Change::Run], "drawn-bounds bugs-as-mistakes"),
         ("0.1.6", "", &[Change::Refusal], ""),
     ];
     for (version, keys, changes, expected) in cases {
-        let text = format!("schema = 2\nname = 's'\nduration = '2s'\nnodes = 5\nprotocol = 'raft'\n{keys}");
+        let text = format!(
+            "schema = 2\nname = 's'\nduration = '2s'\nnodes = 5\nprotocol.raft.adaptive-resend = {}\n{keys}",
+            expected == "first-resend"
+        );
         let source = Source { name: String::new(), bytes: text.as_bytes() };
         let plan = parse_with(&quorate_protocols::registry::builtin(), &source, &[], &Files::default()).unwrap();
         let corrections = Correction::behind(changes, Some(version), &plan, 4);
@@ -48,7 +52,10 @@ fn a_recording_that_a_correction_may_have_changed_is_undecided() {
     for (topology, status, message) in [("ring", 3, "faults-over-hops: a fault"), ("mesh", 2, "the file has changed")] {
         let report = folder.json(&words(&format!("run s.toml --set network.topology={topology} --record {topology}.toml")));
         let recording = folder.read(&format!("{topology}.toml"));
-        folder.write("other.toml", recording.replace(report["digest"].as_str().unwrap(), &"1".repeat(32)));
-        check(&folder.run(&words("replay other.toml")), status, &[message]);
+        let other = recording.replace(report["digest"].as_str().unwrap(), &"1".repeat(32));
+        folder.write("new.toml", &other);
+        check(&folder.run(&words("replay new.toml")), 2, &["the file has changed"]);
+        folder.write("old.toml", other.replace(&format!("version = \"{}\"", env!("CARGO_PKG_VERSION")), ""));
+        check(&folder.run(&words("replay old.toml")), status, &[message]);
     }
 }

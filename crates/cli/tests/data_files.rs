@@ -122,9 +122,9 @@ fn doubtful_samples_cause_a_warning_or_an_error() {
     );
     assert_samples("ms\n12\n\n14\n\n", &["12ms", "14ms"], "data:3:1: warning: this sample is empty");
     assert_samples("ms\n12\n\n# later\n14\n\n", &["12ms", "14ms"], "");
-    assert_samples("us\n850\n1.250\n", &["1.25us", "850us"], "\"1.250\" is ambiguous");
     assert_samples("ms\n0,12\n1,14\n2,13\n", &["120us", "1.14ms", "2.13ms"], "if the file has two columns");
     let cases = [
+        ("us\n850\n1.250\n", "\"1.250\" is ambiguous"),
         ("us\n850\n72,240\n", "\"72,240\" is ambiguous: \",\" may mark thousands or decimals; write 72240 or 72,2400"),
         ("ms\n1,2,3\n", "expected a number in ms"),
         ("ms\n12\n#N/D\n", "#N/D is a spreadsheet error"),
@@ -171,8 +171,6 @@ fn the_other_numbers_of_a_file_decide_an_ambiguous_one() {
         format!("one-way us|eu|sao-paulo\neu|{first}|{second}\nsao-paulo|-|1\n").replace('|', separator)
     };
     let cases = [
-        ("\t", "500", "72,240", "72.24us", "data:2:8: warning: \"72,240\" is ambiguous"),
-        (";", "5", "72.240", "72.24us", "\"72.240\" is ambiguous"),
         ("\t", "0,500", "72,240", "72.24us", ""),
         (";", "1.072,5", "72,240", "72.24us", ""),
         (";", "1.072,5", "72.240", "72.24ms", ""),
@@ -183,6 +181,8 @@ fn the_other_numbers_of_a_file_decide_an_ambiguous_one() {
     for (separator, other, number, expected, warning) in sample(3, cases) {
         assert_reads(MATRIX, matrix(separator, other, number), "/matrix/one-way/0/1", &json!(expected), warning);
     }
+    assert_refused(MATRIX, &matrix("\t", "500", "72,240"), "\"72,240\" is ambiguous");
+    assert_refused(MATRIX, &matrix(";", "5", "72.240"), "\"72.240\" is ambiguous");
     assert_refused(MATRIX, &matrix("\t", "0.5", "72,240"), "\"72,240\" is ambiguous");
     assert_refused(MATRIX, &matrix(";", "0,5", "72.240"), "\"72.240\" is ambiguous");
     assert_refused(MATRIX, &matrix(",", "500", "\"72,240\""), "\"72,240\" is ambiguous");

@@ -160,7 +160,7 @@ fn an_idle_rate_is_that_of_the_rest() {
 #[test]
 fn needless_retries_mark_only_the_traffic() {
     let folder = five_nodes("workload.updates = { at = '1s', from = 0, count = 20, every = '370ms' }");
-    let flags = "--seeds 1 --set protocol=isis-broadcast --set adaptive-resend=false --vary network.latency=300ms --columns";
+    let flags = "--seeds 1 --set protocol=isis-broadcast --set adaptive-resend=false --set resend=200ms --vary network.latency=300ms --columns";
     assert_contains(&text(&folder, &format!("{flags} cost.messages")), &["needless retries raised", "adaptive-resend=true"]);
     assert!(!text(&folder, &format!("{flags} propagation.max")).contains('*'));
 }
@@ -240,7 +240,7 @@ fn convergence_counts_from_the_request() {
         "first-leader = 0\nfaults = [{ at = '1s', until = '2s', partition.isolate = [0] }]\n\
          workload.updates = [{ at = '500ms', from = 0 }, { at = '1001ms', from = 0 }]",
     );
-    assert_near(metric(&report(&cut_leader, "--set nodes=3 --set duration=5s"), "propagation.max"), 1.314, 0.001);
+    assert_near(metric(&report(&cut_leader, "--set nodes=3 --set duration=5s"), "propagation.max"), 1.064, 0.001);
 }
 
 #[test]

@@ -253,6 +253,6 @@ fn show_and_the_full_report_give_the_values_of_a_preset() {
 #[test]
 fn a_report_of_many_runs_gives_the_whole_reason_for_an_unpromised_violation() {
     let file = scenario("election/ring-network-swarm.toml");
-    let output = crate::common::run(&["run", &file, "--set", "schema=2", "--seed", "77", "--seeds", "8"]);
+    let output = crate::common::run(&["run", &file, "--seed", "77", "--seeds", "8"]);
     assert_says(&output, 0, &["but messages were lost (partition: 78))"]);
 }

@@ -58,15 +58,12 @@ fn a_backoff_and_a_lingering_batch_are_named() {
 fn an_adaptive_wait_that_overrides_a_set_timeout_is_named() {
     let folder = TestFolder::with(
         "x.toml",
-        "schema = 2\nname = 'x'\nduration = '9s'\nnodes = 6\nprotocol.paxos-commit = { participants = 3, commit-timeout = '100ms' }\n\
-         faults = [{ at = '0s', when = { fact = 'voted', nth = 3 }, crash = 3 }]\nworkload.transactions = [{ at = '1s', from = 0, updates = 3 }]",
+        "name = 'x'\nduration = '20s'\nnodes = 2\nprotocol.uniform-broadcast.resend = '50ms'\nnetwork = { latency = '30ms', loss = 0.1 }\n\
+         workload.updates = { at = '1s', from = 0, count = 30, every = '500ms' }",
     );
     let table =
-        collapse_whitespace(&output(&folder, "run x.toml --seeds 1 --vary adaptive-resend=true,false --columns commit.blocked"));
-    assert_contains(
-        &table,
-        &["* adaptive-resend=true: an option limited the run (adaptive-resend overrode commit-timeout (100ms)"],
-    );
+        collapse_whitespace(&output(&folder, "run x.toml --seeds 1 --vary adaptive-resend=true,false --columns op.latency"));
+    assert_contains(&table, &["* adaptive-resend=true: an option limited the run (adaptive-resend overrode resend (50ms)"]);
     assert!(!table.contains("* adaptive-resend=false"), "{table}");
 }
 

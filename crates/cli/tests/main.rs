@@ -17,6 +17,7 @@ mod copies;
 mod corrections;
 mod course;
 mod data_files;
+mod defaults;
 mod editing_traces;
 mod event_tables;
 mod experiments;

@@ -57,7 +57,8 @@ fn check_refused(folder: &TestFolder, status: i32, cases: &[(&str, &str)]) {
 #[test]
 fn inputs_are_never_overwritten() {
     let folder = project();
-    symlink("mine.toml", folder.path("link.toml")).unwrap();
+    folder.run(&words("run mine.toml --record recorded.toml")).with_any_verdict();
+    symlink("recorded.toml", folder.path("link.toml")).unwrap();
     symlink("table.toml", folder.path("table.svg")).unwrap();
     symlink(".", folder.path(".here")).unwrap();
     fs::hard_link(folder.path("h.edn"), folder.path("hard")).unwrap();
@@ -66,28 +67,59 @@ fn inputs_are_never_overwritten() {
         &folder,
         2,
         &[
-            ("run mine.toml --record ./mine.toml", input),
-            ("run link.toml --record mine.toml", input),
-            ("run mine.toml --record edges.csv", input),
-            ("shrink mine.toml --out .here/link.toml", input),
-            ("trace mine.toml --out edges.csv", input),
+            ("run recorded.toml --record ./recorded.toml", input),
+            ("run link.toml --record recorded.toml", input),
+            ("shrink recorded.toml --out .here/link.toml", input),
             ("plot table.toml --data edges.csv", input),
-            ("check mine.toml --summary edges.csv", input),
-            ("history check h.edn --html hard", input),
-            ("history check . --html hard", input),
-            ("history convert h.edn --out h.edn", input),
+            ("history check h.edn --html hard", "would overwrite"),
+            ("history check . --html hard", "would overwrite"),
+            ("history convert h.edn --to edn --out h.edn", input),
             ("trace mine.toml --out mine.toml", "a scenario or table"),
             ("report table.toml --out mine.toml", "a scenario or table"),
             ("table table.toml --plot table.svg", "a scenario or table"),
             // The value of the flag is forgotten.
             ("check --junit other.toml mine.toml", "a scenario or table"),
             ("check --summary other.toml mine.toml", "a scenario or table"),
-            ("history check --html edges.csv h.edn", "a data file"),
+            ("history check --html edges.csv h.edn", "a file of another kind"),
         ],
     );
-    let redirected = File::open(folder.path("mine.toml")).unwrap();
-    check(&capture(folder.command(&words("run - --record mine.toml")).stdin(redirected)), 2, &[input]);
+    let redirected = File::open(folder.path("recorded.toml")).unwrap();
+    check(&capture(folder.command(&words("run - --record recorded.toml")).stdin(redirected)), 2, &[input]);
     assert_eq!(folder.read("mine.toml"), SCENARIO);
+}
+
+#[test]
+fn an_output_replaces_only_its_own_kind() {
+    let folder = project();
+    let bare = SCENARIO.replace("schema = 1\n", "");
+    let sources = [("node.py", "x = 1"), ("Makefile", "all:"), ("ms.csv", "rtt_ms\n1"), ("page.html", "<p>"), ("bare", &bare)];
+    sources.iter().for_each(|(name, content)| folder.write(name, content));
+    let (other, written) = ("a file of another kind", "neither a recording nor a shrunk run");
+    check_refused(
+        &folder,
+        2,
+        &[
+            ("check --junit node.py mine.toml", other),
+            ("check --summary node.py mine.toml", other),
+            ("check --summary Makefile mine.toml", other),
+            ("trace mine.toml --to text --out Makefile", other),
+            ("check --junit page.html mine.toml", other),
+            ("trace mine.toml --out ms.csv", other),
+            ("trace mine.toml --to text --out h.edn", other),
+            ("certify mine.toml --out node.py", other),
+            ("run mine.toml --record node.py", other),
+            ("trace mine.toml --to text --out bare", "a scenario or table"),
+            ("run mine.toml --record other.toml", written),
+            ("run mine.toml --record table.toml", written),
+            ("shrink mine.toml --out other.toml", written),
+        ],
+    );
+    let lines = ["run mine.toml --record a.toml", "shrink mine.toml --runs 2 --out a.toml", "run mine.toml --record a.toml"];
+    for line in lines.into_iter().chain(["check mine.toml --junit j.out --summary s.md", "trace mine.toml --out t.svg"].repeat(2))
+    {
+        let output = folder.run(&words(line));
+        assert!(output.status < 2, "{line}: {}", output.stderr);
+    }
 }
 
 #[test]

@@ -233,17 +233,15 @@ fn an_invalid_scenario_replaces_the_last_junit_report() {
 }
 
 #[test]
-fn clients_that_cannot_fail_over_get_a_warning() {
+fn the_latency_of_clients_that_give_up_is_marked() {
     let folder = scenario(
         r#"duration = "3s"
 nodes = 3
 protocol = "raft"
 faults = [{ at = "1s", crash = 0 }]
-workload.clients = [{ rate = "50/s", retries = { attempts = 3, patience = "500ms", elsewhere = true } }]"#,
+workload.clients = [{ rate = "50/s", retries = { attempts = 3, patience = "500ms", elsewhere = true, refusals = false } }]"#,
     );
-    let output = folder.run(&words("run s.toml"));
-    assert_contains(&collapse_whitespace(&(output.stderr + &output.stdout)), &["add refusals = true", "includes refusals"]);
-    assert_eq!(folder.run(&words("run s.toml --set workload.clients[0].retries.refusals=true")).stderr, "");
+    assert_contains(&collapse_whitespace(&folder.run(&words("run s.toml")).success()), &["includes refusals"]);
 }
 
 #[test]

@@ -205,3 +205,14 @@ fn the_stored_certificate_of_each_protocol_is_confirmed() {
     }
     assert!(unconfirmed.is_empty(), "{unconfirmed}stored/README.md says when a certificate may be replaced");
 }
+
+#[test]
+fn a_certificate_whose_run_a_correction_changes_names_it() {
+    let certificates = stored().join("0d2d779b");
+    for name in file_names(&certificates) {
+        let folder = TestFolder::with("run.json", fs::read(certificates.join(&name)).unwrap());
+        let output = folder.run(&words("verify run.json --format json"));
+        assert_eq!(output.status, 3, "{name}");
+        assert_eq!(names(&output.json()["corrections"], "name") + ".json", name);
+    }
+}

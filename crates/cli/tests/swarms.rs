@@ -31,7 +31,7 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
 
 #[test]
 fn a_run_that_ends_during_a_snapshot_names_it_and_its_key() {
-    let output = run(&words("run raft/late-swarm --set schema=2 --seed 91000004"));
+    let output = run(&words("run raft/late-swarm --seed 91000004"));
     check_report(&output, 3, &["a snapshot is under way to n0", "gets 16 in each round trip (snapshot-chunk)"]);
 }
 
@@ -47,12 +47,13 @@ fn a_write_may_lose_against_a_given_value() {
 }
 
 #[test]
-fn reads_of_the_hybrid_counter_put_off_repeats_unless_it_keeps_its_timer() {
+fn reads_of_the_hybrid_counter_do_not_put_off_repeats() {
     let keys = "duration = '6s'\nnodes = 3\nprotocol.hybrid-counter = { reads = 'linearizable', retry = '100ms' }
         network = { latency = '2ms', loss = 0.05 }\nexpect.late = 'no-late-retries'\nexpect.soon = 'op.latency_max < 2500ms'
         workload.clients = [{ homes = 1, at = '500ms', until = '5s', every = '40ms', mix = { reads = 1 } }]";
-    check_report(&run_scenario(keys, ""), 1, &["no-late-retries is violated", "keep-retry-timer", "expected op.latency_max"]);
-    check_report(&run_scenario(keys, "--set protocol.hybrid-counter.keep-retry-timer=true"), 0, &[]);
+    check_report(&run_scenario(keys, ""), 0, &[]);
+    let symptoms = ["no-late-retries is violated", "running for an earlier request", "expected op.latency_max"];
+    check_report(&run_scenario(keys, "--set variant=restarts-retry-timer"), 1, &symptoms);
 }
 
 #[test]

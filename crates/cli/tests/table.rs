@@ -461,7 +461,9 @@ fn the_manual_is_correct_and_covers_every_key() {
 fn the_manual_of_the_museum_is_correct_and_covers_every_key() {
     let manual = fs::read_to_string(root().join("docs/museum.md")).unwrap();
     let example = toml_examples(&manual).remove(0);
-    for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set", "question", "answer", "quick"].contains(&key.name)) {
+    for key in
+        MUSEUM.iter().chain(BUG).filter(|key| !["schema", "note", "set", "question", "answer", "quick"].contains(&key.name))
+    {
         let is_shown = example.contains(&format!("\n{} = ", key.name)) || example.starts_with(key.name);
         assert!(is_shown || key.name == "bugs", "the example lacks {}", key.name);
     }

@@ -32,14 +32,10 @@ fn assert_understood(schema: u32, keys: &str, data: &str, line: &str, warning: &
 }
 
 #[test]
-fn round_trips_are_halved_or_cause_a_warning() {
+fn round_trips_are_halved_by_default() {
     let (whole, halved) = ("1 row, round trips, used whole for each way: 30ms", "1 row, round trips, halved: 15ms");
-    let cases = [
-        (1, "", whole, "d:1:1: warning: \"RTT (ms)\" names round trips, but each way takes a whole one; add round-trip = true"),
-        (1, "round-trip = true", halved, ""),
-        (1, "round-trip = false", whole, ""),
-        (2, "", halved, ""),
-    ];
+    let cases =
+        [(1, "", halved, ""), (1, "round-trip = true", halved, ""), (1, "round-trip = false", whole, ""), (2, "", halved, "")];
     for (schema, key, line, warning) in cases {
         assert_understood(schema, &format!("{SAMPLES}{key}"), "RTT (ms)\n30\n", line, warning);
     }
@@ -230,7 +226,7 @@ fn unusual_headers_of_a_trace_are_guessed_or_named_in_a_warning() {
     let warning = "these columns are ignored: \"block_id\", \"io_size\", \"op_name\", so operations and keys are drawn; to use them, add \
                    operation = \"op_name\", key = \"block_id\", size = \"io_size\"";
     let cases = [
-        (1, "time = 'op_time'", drawn, warning),
+        (2, "time = 'op_time'\nguess = false", drawn, warning),
         (1, "time = 'op_time'\noperation = false\nkey = false\nsize = false", drawn, ""),
         (1, "", guessed, ""),
         (2, "time = 'op_time'", guessed, ""),
@@ -245,7 +241,13 @@ fn the_dates_of_spreadsheets_and_web_servers_are_read() {
     let log = "::1 - - [31/Oct/2000:23:59:50 -0700] \"GET /a HTTP/1.0\" 200 23 \"-\" \"x; y, z\"\n\
                ::1 - - [01/Nov/2000:06:59:55 +0000] \"-\" 408 -\n::1 - bo [01/Nov/2000:07:00:05 +0000] \"POST /a HTTP/1.1\" 204 -\n";
     let cases = [
-        (1, "", SERIAL_DATES, "3 rows over 173.6us", "may be a spreadsheet's date, which counts days; write time-unit = \"d\""),
+        (
+            2,
+            "guess = false",
+            SERIAL_DATES,
+            "3 rows over 173.6us",
+            "may be a spreadsheet's date, which counts days; write time-unit = \"d\"",
+        ),
         (1, "time-unit = 'd'", SERIAL_DATES, "3 rows over 15s", ""),
         (2, "", SERIAL_DATES, "3 rows over 15s", ""),
         (

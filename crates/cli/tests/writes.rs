@@ -25,18 +25,12 @@ fn operations(folder: &TestFolder) -> Vec<String> {
 const ADDITIONS: &str = r#"updates = { at = "1s", from = "all", count = 5, every = "1s" }"#;
 
 #[test]
-fn additions_are_fresh_in_schema_2_and_warned_of_in_schema_1() {
+fn additions_are_fresh_by_default() {
     let folder = folder("g-set", ADDITIONS);
-    for (flags, elements, warns) in [
-        ("", 15, false),
-        ("--set schema=1", 1, true),
-        ("--set schema=1 --set workload.updates.key=fresh", 15, false),
-        ("--set workload.fresh-elements=false", 1, false),
-    ] {
+    for (flags, elements) in [("", 15), ("--set schema=1", 15), ("--set workload.fresh-elements=false", 1)] {
         let output = folder.run(&words(&format!("run s.toml --format json {flags}")));
         assert_eq!(output.json()["metrics"]["crdt.state_bytes"].as_f64(), Some(f64::from(4 + 4 * elements)), "{flags}");
         assert_eq!(output.json()["workload"]["keys"], elements);
-        assert_eq!(output.stderr.contains("15 updates all add the element 0"), warns, "{flags}");
     }
 }
 

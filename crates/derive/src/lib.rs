@@ -136,6 +136,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 ///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::harness::options::conditions`. A scenario that sets
 ///   the option without it gets a warning.
 /// - `tunes = ResendInterval`: a variant of `Tuning`, so that a report names the option if it makes a run slow or costly.
+///   The default of a `ResendInterval` also rises with the round trip.
 /// - `preset = path`: in a named table, the option selects defaults for the others: `fn(&Values) -> Vec<(&str, OptionValue)>`.
 /// - `mistake`: the field receives the selected planted mistake. Its type is `Option<M>`, where `M` derives `Variant`.
 /// - `field = CONSTANT`: a `Field` declares the option, so that protocols can share it. The type is `bool`, `Nanos` or an integer.

@@ -13,7 +13,6 @@ struct OptionAttribute {
     /// A constant that declares an option which several protocols share.
     shared: Option<TokenStream>,
     /// Only for built-in protocols; see CONTRIBUTING.md.
-    schema_2: Option<Argument>,
     range: Option<Argument>,
     condition: Option<TokenStream>,
     preset: Option<TokenStream>,
@@ -73,10 +72,6 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 rules.extend(attribute.condition.iter().map(|condition| quote! { rules.require(#full_name, #condition); }));
                 if let Some(tuning) = &attribute.tuning {
                     rules.extend(quote! { rules.tunes(#full_name, ::quorate::derived::Tuning::#tuning); });
-                }
-                if let Some(default) = &attribute.schema_2 {
-                    let improved = ScenarioOption::new(full_name, field, &attribute, Some(default))?.field;
-                    rules.extend(quote! { ::quorate::derived::improve_default(rules, #full_name, #improved.default_value()); });
                 }
                 if let Some(preset) = &attribute.preset {
                     if table.is_none() {
@@ -154,7 +149,6 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
         match argument.name.as_str() {
             "name" => attribute.name = literal_text(&argument.value.to_string()),
             "default" => attribute.default = Some(argument),
-            "schema_2" => attribute.schema_2 = Some(argument),
             "field" => attribute.shared = Some(argument.value),
             "range" => attribute.range = Some(argument),
             "when" => attribute.condition = Some(argument.value),
@@ -168,8 +162,8 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
             }
         }
     }
-    if attribute.role.is_some() && (attribute.schema_2.is_some() || attribute.tuning.is_some()) {
-        return Err(Error::new_spanned(field, "write `schema_2` and `tunes` at each single option"));
+    if attribute.role.is_some() && attribute.tuning.is_some() {
+        return Err(Error::new_spanned(field, "write `tunes` at each single option"));
     }
     if attribute.shared.is_some() && arguments(&field.attrs, "option")?.into_iter().flatten().count() > 1 {
         return Err(Error::new_spanned(field, "`field` takes no other argument; state the option's rules in `declare_rules`"));

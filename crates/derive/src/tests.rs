@@ -42,8 +42,7 @@ fn duplicate_names_are_rejected() {
 fn invalid_option_declarations_are_rejected() {
     for (field, expected) in [
         ("#[option(default = 200, range = 1..=100)] fanout: u32", "the default `200` is not in the option's range"),
-        ("#[option(default = 1, schema_2 = 200, range = 1..=100)] fanout: u32", "the default `200` is not in the option's range"),
-        ("#[option(group, tunes = Timeout)] resending: Resending", "write `schema_2` and `tunes` at each single option"),
+        ("#[option(group, tunes = Timeout)] resending: Resending", "write `tunes` at each single option"),
         (
             "#[option(field = SHARED, default = 1)] shared: u64",
             "`field` takes no other argument; state the option's rules in `declare_rules`",

@@ -2,18 +2,16 @@
 //!
 //! Silence is no reason to back off: a node that was cut off would then be slow to campaign when the partition heals.
 
-use crate::options::schemas::improve_default;
-use crate::options::{Field, OptionRules, OptionValue, Tuning};
+use crate::options::{Field, OptionRules, Tuning};
 use quorate_engine::Nanos;
 
 pub const CANDIDATE_BACKOFF: Field = Field::flag(
     "candidate-backoff",
-    false,
+    true,
     "If true, a candidate doubles its timeouts whenever a rival or a late answer spoils an attempt, until some attempt succeeds.",
 );
 
 pub fn declare_candidate_backoff(rules: &mut OptionRules) {
-    improve_default(rules, CANDIDATE_BACKOFF.name, OptionValue::Flag(true));
     rules.tunes(CANDIDATE_BACKOFF.name, Tuning::Backoff);
 }
 

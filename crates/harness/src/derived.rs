@@ -2,7 +2,6 @@
 
 pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
 pub use crate::measurements::{add_measurement, count_metrics, join_metrics};
-pub use crate::options::schemas::improve_default;
 pub use crate::options::{
     Choice, Choices, Field, OptionError, OptionRules, OptionType, OptionalMistake, Options, Tuning, Variants, conditions,
     count_fields, join_fields, planted_mistake, read_choice,

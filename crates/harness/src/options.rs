@@ -5,7 +5,6 @@ mod field;
 mod join;
 pub mod reach;
 mod rules;
-pub mod schemas;
 mod tables;
 pub mod tuning;
 mod value;

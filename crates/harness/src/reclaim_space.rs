@@ -2,18 +2,16 @@
 //! [`retention`](quorate_engine::Actor::retention) keeps all records.
 
 use crate::options::conditions::custom;
-use crate::options::schemas::improve_default;
-use crate::options::{Field, OptionRules, OptionValue, Tuning};
+use crate::options::{Field, OptionRules, Tuning};
 use crate::registry::Job;
 
 pub const RECLAIM_SPACE: Field = Field::flag(
     "reclaim-space",
-    false,
+    true,
     "If true, a durable snapshot frees the disk space of the log entries and the snapshots that it replaces.",
 );
 
 pub fn declare_reclaim_space(rules: &mut OptionRules) {
-    improve_default(rules, RECLAIM_SPACE.name, OptionValue::Flag(true));
     rules.tunes(RECLAIM_SPACE.name, Tuning::FreesDisk);
     rules.require(RECLAIM_SPACE.name, custom("disks with a capacity", |scope| can_fill(scope.job)));
 }

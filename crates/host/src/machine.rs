@@ -8,6 +8,8 @@ use crate::{Lacking, Launch};
 /// How to start one life of a machine.
 #[derive(Clone, Debug)]
 pub struct MachineLaunch {
+    /// Without a network, programs cannot open sockets of IP.
+    pub has_network: bool,
     /// The name and address of each machine of the network. All other addresses are unreachable.
     pub hosts: Vec<(String, Ipv4Addr)>,
     /// The index of this machine in `hosts`.

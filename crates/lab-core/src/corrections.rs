@@ -4,13 +4,18 @@
 use quorate_engine::fault::Fault;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
+use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Nature, Protocol};
+use quorate_harness::retransmission::ADAPTIVE_RESEND;
 use quorate_run::measure::Unanswered;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
 use quorate_scenario::metrics::headlines::is_headline;
 use quorate_scenario::metrics::{Trait, nature_of};
 use quorate_scenario::plan::Plan;
+use quorate_scenario::text::RIGHT_VARIANT;
+use quorate_scenario::text::stored::{former_bug_of, is_at_most};
 use std::fmt;
 
 /// The part of a repeated run that differs from the stored one.
@@ -140,6 +145,42 @@ const CORRECTIONS: &[Correction] = &[
             _ => false,
         },
     },
+    Correction {
+        name: "first-resend",
+        text: "with adaptive-resend, the first repeat follows the resend interval, and not ten times that",
+        after: [0, 1, 7],
+        can_cause: |plan, change| {
+            let is_adaptive = plan.options.get(ADAPTIVE_RESEND.name) == Some(OptionValue::Flag(true));
+            let may_use_resends = plan.protocol.family == Protocol::EMPTY.family && !plan.protocol.has_outside_code;
+            change == Change::Run && (is_adaptive || may_use_resends)
+        },
+    },
+    Correction {
+        name: "paxos-rivals",
+        text: "a candidate of Multi-Paxos never gives up for a lower ballot",
+        after: [0, 1, 7],
+        can_cause: |plan, change| {
+            change == Change::Run && plan.protocol.name == "multi-paxos" && !plan.options.flag(CANDIDATE_BACKOFF.name)
+        },
+    },
+    Correction {
+        name: "bugs-as-mistakes",
+        text: "four options that switched off a bug are planted mistakes now, which no seed draws, and of which a run has at most one",
+        after: [0, 1, 7],
+        can_cause: |plan, change| {
+            let has_other_mistake = |bug: &str| ![bug, RIGHT_VARIANT].contains(&plan.variant);
+            change == Change::Run && former_bug_of(plan.protocol.0).is_some_and(|bug| has_other_mistake(bug) || plan.is_drawn)
+        },
+    },
+    Correction {
+        name: "program-disks",
+        text: "every program has a simulated disk, whose unsynced changes a crash may lose",
+        after: [0, 1, 7],
+        can_cause: |plan, change| {
+            let counts_syncs = inputs(plan, change).iter().any(|name| name.ends_with(".syncs") || name.starts_with("disk."));
+            plan.protocol.starts_programs && !plan.options.flag("machines") && (change == Change::Run || counts_syncs)
+        },
+    },
 ];
 
 impl Correction {
@@ -147,12 +188,8 @@ impl Correction {
     pub fn behind(changes: &[Change<'_>], version: Option<&str>, plan: &Plan, seed: u64) -> Vec<&'static Correction> {
         let plan = plan.for_seed(seed);
         let causes = without_consequences(changes);
-        let later = CORRECTIONS.iter().filter(|correction| version.is_none_or(|version| correction.is_later_than(version)));
+        let later = CORRECTIONS.iter().filter(|correction| version.is_none_or(|version| is_at_most(version, correction.after)));
         later.filter(|correction| causes.iter().any(|change| (correction.can_cause)(&plan, *change))).collect()
-    }
-
-    fn is_later_than(&self, version: &str) -> bool {
-        version.split(['.', '-']).map_while(|part| part.parse::<u64>().ok()).le(self.after)
     }
 }
 

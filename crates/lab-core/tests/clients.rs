@@ -114,15 +114,15 @@ fn retry_and_backoff_keys_set_the_retry_policy() {
             attempt_timeout: SECOND,
             backoff,
             use_next_replica: false,
-            retry_refused: false,
+            retry_refused: true,
             budget: None,
         };
         let lines = "think = \"1s\"\nretries.attempts = 3\nretries.patience = \"1s\"\n";
         let lines = if backoff_line.is_empty() { lines.to_string() } else { format!("{lines}retries.{backoff_line}\n") };
         check_population(&lines, &Population { retries: Some(retries), ..closed_loop() });
         let all_options =
-            RetryPolicy { use_next_replica: true, retry_refused: true, budget: Probability::from_f64(0.25).ok(), ..retries };
-        let lines = format!("{lines}retries.elsewhere = true\nretries.refusals = true\nretries.budget = 0.25\n");
+            RetryPolicy { use_next_replica: true, retry_refused: false, budget: Probability::from_f64(0.25).ok(), ..retries };
+        let lines = format!("{lines}retries.elsewhere = true\nretries.refusals = false\nretries.budget = 0.25\n");
         check_population(&lines, &Population { retries: Some(all_options), ..closed_loop() });
     }
 }

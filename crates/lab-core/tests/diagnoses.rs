@@ -44,9 +44,14 @@ fn healthy_runs_have_no_diagnosis_and_no_retry() {
 
 #[test]
 fn early_repeats_name_their_timer() {
-    check("primary-backup", 6, &[SLOW], &["resend (100ms) is below a round trip (600ms)"]);
-    check("best-effort-broadcast", 6, &[SLOW], &["closed form of 8:", "needless retries", "resend (", "adaptive-resend=true"]);
-    check("paxos", 6, &[SLOW], &["closed form of 20:", "retry-min ("]);
+    check("primary-backup", 6, &[SLOW, "resend=100ms"], &["resend (100ms) is below a round trip (600ms)"]);
+    check(
+        "best-effort-broadcast",
+        6,
+        &[SLOW, "resend=100ms"],
+        &["closed form of 8:", "needless retries", "resend (", "adaptive-resend=true"],
+    );
+    check("paxos", 6, &[SLOW, "retry-min=100ms"], &["closed form of 20:", "retry-min ("]);
     let raft = ["protocol.raft={election-min='1s',election-max='2s',heartbeat='100ms'}", "network.latency=100ms"];
     check("raft", 2, &raft, &["heartbeat (100ms) is below a round trip (200ms)"]);
 }
@@ -92,12 +97,12 @@ fn an_overload_without_a_queue_names_the_pipeline_or_a_stalling_disk() {
 
 #[test]
 fn nodes_that_a_full_disk_stopped_are_named() {
-    check("raft", 100, &["disks.capacity=2KB"], &["stopped n", "disks.capacity", "reclaim-space=true"]);
+    check("raft", 100, &["disks.capacity=2KB", "reclaim-space=false"], &["stopped n", "disks.capacity", "reclaim-space=true"]);
 }
 
 #[test]
 fn reports_of_many_seeds_name_duelling_candidates() {
-    let plan = plan("multi-paxos", 2, &["nodes=9", "network.latency=70ms"]);
+    let plan = plan("raft", 2, &["nodes=9", "network.latency=70ms", "election-max=160ms"]);
     let runs = [1, 2].map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap());
     let mut report = RunSummary::of(&plan, &runs.each_ref().map(|run| run.row()), StoppingRule::FixedSample);
     runs.iter().for_each(|run| report.diagnoses.add(DiagnosisTally::of(run)));

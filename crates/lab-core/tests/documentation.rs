@@ -56,13 +56,13 @@ fn code_blocks() -> Vec<(String, String, String)> {
     blocks
 }
 
-/// Merges a fragment into the `base` scenario. A block with a `schema` key is already complete.
+/// Merges a fragment into the `base` scenario. A block with a `name` is already complete.
 fn complete_scenario(base: &str, language: &str, block: &str) -> Table {
     let table: Table = match language {
         "json" => serde_json::from_str(block).unwrap(),
         _ => toml::from_str(block).unwrap(),
     };
-    if table.contains_key("schema") {
+    if table.contains_key("name") {
         return table;
     }
     let mut scenario: Table = toml::from_str(base).unwrap();
@@ -93,7 +93,7 @@ fn every_documented_example_runs() {
     let mut plans = Vec::new();
     for (location, language, block) in &blocks {
         // Complete scenarios are parsed unchanged, including JSON.
-        let text = if block.contains("schema") {
+        let text = if complete_scenario("", language, block).contains_key("name") {
             block.clone()
         } else {
             toml::to_string(&complete_scenario(&first_block, language, block)).unwrap()

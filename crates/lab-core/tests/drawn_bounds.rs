@@ -67,7 +67,7 @@ fn a_drawn_key_is_refused_where_all_seeds_need_one_value() {
         let errors = parse_scenario(&text, &[]).unwrap_err();
         assert!(errors.contains(expected), "{expectation}: {errors}");
         parse_valid(scenario("only = ['batch']", expectation));
-        assert!(parse_with_files(&text, &[], &Files::of_stored_scenario()).is_ok(), "{expectation}");
+        assert!(parse_with_files(&text, &[], &Files::of_resolved_scenario()).is_ok(), "{expectation}");
     }
     for expectation in ["mean(cost.messages / nodes) <= 2", "messages(kind = heartbeat) >= 0", "cost.messages <= base"] {
         parse_valid(scenario("only = ['nodes', 'heartbeat']", expectation));

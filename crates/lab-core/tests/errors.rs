@@ -17,7 +17,6 @@ const INVALID_KEYS: &[Case] = &[
     Case("lognormal = { median", "pareto = { median"),
     Case("median = \"5ms\"", "mean = \"5ms\""),
     Case("duration = \"60s\"", ""),
-    Case("schema = 1", ""),
     Case("at = \"6s\"", ""),
     Case("duration = \"60s\"", "duratoin = \"60s\""),
     Case("fanout = 3", "fanout = 3\nfanout = 4"),

@@ -54,10 +54,11 @@ fn required_files_lists_all_files() {
 
 #[test]
 fn included_files_are_inlined_into_the_plan() {
-    let plan = parse_with_samples(include_bytes!("data/latency.csv")).unwrap();
+    let of_round_trips = parse_with_samples(include_bytes!("data/latency.csv")).unwrap();
+    assert_eq!(of_round_trips.network.link.latency, Distribution::empirical(vec![206_000, 199_000, 750_000, 6_000_000]));
+    let plan = parse_with_samples(b"412us\n398us\r\n1.5ms\n12ms").unwrap();
     assert_eq!(plan.network.link.latency, Distribution::empirical(vec![412_000, 398_000, 1_500_000, 12_000_000]));
-    for text in ["412us\n398us\r\n1.5ms\n12ms", "# x\n  0.398ms\n\n412us # y\n1500us\n12ms\n", "rtt [us]\n412\n398\n1500\n12000"]
-    {
+    for text in ["# x\n  0.398ms\n\n412us # y\n1500us\n12ms\n", "delay [us]\n412\n398\n1500\n12000"] {
         assert_eq!(parse_with_samples(text.as_bytes()).as_ref(), Ok(&plan), "{text:?}");
     }
     assert!(parse_with_samples(b"\"ms\"\n.412\n").is_err());
@@ -175,7 +176,7 @@ fn common_formats_of_samples_are_accepted() {
         "latency_s\n1.2e-02\n0.01400000000000000001",
         "ms\r12\r14 ms\r",
         "LATENCY_MS\n12\n14\n",
-        "\"rtt (ms)\"\r\n\"12\"\r\n\"14\"\r\n",
+        "\"delay (ms)\"\r\n\"12\"\r\n\"14\"\r\n",
         "latency_ms,\n12,\n14,\n,\n",
     ] {
         assert_eq!(parse_with_samples(contents.as_bytes()).as_ref(), Ok(&plan), "{contents:?}");

@@ -195,7 +195,7 @@ fn the_scenario_of_a_past_run_keeps_its_meaning() {
     let (sizes, nodes) = (with_partition("groups=[3,7]"), with_partition("partial=[3,7]"));
     let (written, meant) = ([&sizes, "network.latency=50ms +- 40ms"], [&nodes, "network.latency=10ms"]);
     let expected = parse_scenario(SCENARIO, &meant).unwrap();
-    assert_eq!(parse_with_files(SCENARIO, &written, &Files::of_stored_scenario()).as_ref(), Ok(&expected));
+    assert_eq!(parse_with_files(SCENARIO, &written, &Files::of_resolved_scenario()).as_ref(), Ok(&expected));
     let recording = parse_scenario(format!("{SCENARIO}schedule.digest = '{}'", "0".repeat(32)), &written).unwrap();
     assert_eq!((recording.faults, recording.network), (expected.faults, expected.network));
 }

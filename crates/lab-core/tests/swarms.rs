@@ -79,7 +79,8 @@ fn features_of_option(field: &'static Field) -> Vec<Feature> {
 }
 
 fn features_of_timeouts(entry: &ProtocolRef) -> impl Iterator<Item = Feature> {
-    let is_timeout = |tuning| matches!(tuning, Tuning::ResendInterval | Tuning::Timeout | Tuning::ElectionTimeout);
+    let is_timeout =
+        |tuning| matches!(tuning, Tuning::ResendInterval | Tuning::Period | Tuning::Timeout | Tuning::ElectionTimeout);
     tunings(entry.rules()).iter().filter(move |(name, tuning)| is_timeout(*tuning) && *name != MUST_OUTLAST_ROUND_TRIP).map(|&(name, _)| {
         feature(format!("a round trip above {name}"), move |run| {
             matches!(run.option(name), Some(OptionValue::Duration(timeout)) if (*timeout as f64) < run.round_trip_ns())

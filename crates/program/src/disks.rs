@@ -11,10 +11,10 @@ use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
+use quorate_harness::hosted::REAL_TIME;
 use quorate_harness::judge::Finding;
-use quorate_harness::options::conditions::{Condition, Scope, custom};
-use quorate_harness::options::schemas::improve_default;
-use quorate_harness::options::{Choice, OptionError, OptionRules, OptionValue, Values};
+use quorate_harness::options::conditions::{Scope, custom, is_off};
+use quorate_harness::options::{Choice, OptionError, OptionRules, Values};
 use quorate_harness::registry::CheckInfo;
 use quorate_host::storage::{DiskSettings, FailedSync, Storage};
 use std::io::ErrorKind;
@@ -55,12 +55,10 @@ pub(crate) struct DiskOptions {
     pub(crate) corrupt_files: Vec<String>,
 }
 
-pub(crate) fn declare_rules(rules: &mut OptionRules, has_machines: &Condition) {
+pub(crate) fn declare_rules(rules: &mut OptionRules) {
     for option in [PATHS, FILE_SYSTEM, CRASH] {
-        rules.require(option, has_machines.clone());
+        rules.require(option, is_off(REAL_TIME));
     }
-    improve_default(rules, FILE_SYSTEM, OptionValue::Choice("ext4"));
-    // Only machines accept these faults.
     rules.require(FAILED_SYNC, custom("the fault full-disk", |scope| has_fault(scope, "full-disk")));
     rules.require(CORRUPT_FILES, custom("the fault corrupt", |scope| has_fault(scope, "corrupt")));
 }
@@ -144,7 +142,7 @@ impl Shared {
     /// Call this after the run.
     pub(crate) fn tell_of_unseen_damage(&self, outcome: &Outcome) {
         let mut unseen = ChunkMap::new();
-        for (at, fault) in outcome.faults().changes().iter().filter(|_| self.options.has_machines) {
+        for (at, fault) in outcome.faults().changes().iter().filter(|_| self.options.has_disks()) {
             match fault {
                 Fault::Wipe(nodes) => unseen.extend(nodes.iter().map(|node| (node, ("wipe", *at)))),
                 Fault::Corrupt(nodes, _) => unseen.extend(nodes.iter().map(|node| (node, ("corrupt", *at)))),

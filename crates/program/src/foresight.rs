@@ -96,7 +96,7 @@ pub(crate) struct Foresight {
 
 impl Foresight {
     pub(crate) fn new(setup: &Setup, options: &Options, earlier: Option<&Fates>) -> Foresight {
-        if !options.has_machines {
+        if !options.has_disks() {
             return Foresight::default();
         }
         let faults = || setup.faults.iter().map(|planned| &planned.fault);

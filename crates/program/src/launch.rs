@@ -27,15 +27,14 @@ impl Shared {
         let (mut client, mut server) =
             (self.launch_of(node, &duties.command, seed(0))?, self.launch_of(node, &duties.server, seed(1))?);
         client.iter_mut().chain(&mut server).try_for_each(|launch| self.records.offer(self, node, restarts, launch))?;
-        if let Some(client) = client.as_ref().filter(|_| !options.has_machines) {
-            let process = match options.is_real_time {
-                true => quorate_host::start_in_real_time(client, self.origin()?),
-                false => quorate_host::start_supervised(client, &self.hosting(node)),
-            };
+        if let Some(client) = client.as_ref().filter(|_| options.is_real_time) {
+            let process = quorate_host::start_in_real_time(client, self.origin()?);
             return process.map_err(|error| start_error(node, &duties.command, &error));
         }
         let (hosts, restart_after) = (self.hosts(), options.restart_after);
-        let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after };
+        let has_network = options.has_machines;
+        let machine =
+            MachineLaunch { has_network, hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after };
         let mut machine = quorate_host::start_machine(&machine, &self.hosting(node)).map_err(|(launch, error)| match launch {
             Some(launch) => start_error(node, if launch.seed == seed(0) { &duties.command } else { &duties.server }, &error),
             None => machine_error(node, &error),

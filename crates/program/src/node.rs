@@ -277,7 +277,7 @@ impl Actor for Node {
     }
 
     fn synced(&mut self, ctx: &mut Context<'_, Node>, _: u64) {
-        if ctx.options().options.has_machines {
+        if ctx.options().options.has_disks() {
             handle(ctx, |handler| {
                 handler.finish_sync(true);
                 Ok(())

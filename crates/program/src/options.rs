@@ -18,8 +18,7 @@ use quorate_engine::{NodeId, Roles};
 use quorate_harness::body_template::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::hosted::{COMMAND, FOLDER, PROBE, PROBE_EVERY, REAL_TIME, WORKLOAD};
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off, is_on};
-use quorate_harness::options::schemas::improve_default;
-use quorate_harness::options::{Choice, Field, OptionError, OptionRules, OptionType, OptionValue};
+use quorate_harness::options::{Choice, Field, OptionError, OptionRules, OptionType};
 use quorate_harness::registry::Job;
 use std::time::Duration;
 
@@ -99,27 +98,27 @@ pub(crate) const FIELDS: &[Field] = &[
     duration(PROBE_EVERY, MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that `probe`, or an operation's `converges`, names."),
     Field::words("node-names", &[], "What the programs call the nodes, instead of n0, n1 and so on."),
     Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
-    duration(START_SPREAD, 0, 0,
+    duration(START_SPREAD, 0, SECOND,
         "Nodes start at random times within this span, and time 0 is when the last one is ready, as in Maelstrom. With 0, they start within 1 ms after time 0."),
     Field::flag("like-maelstrom", false,
         "Whether every echo must succeed, a reply's msg_id must be an integer, consumers of kafka also ask for no key and for several, and services ignore unknown types."),
     duration("compute-limit", 100 * MILLISECOND, 5 * SECOND, "Real processor time that a node may use without reading, writing or waiting."),
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
     Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
-    Field::flag(PORTABLE, false,
+    Field::flag(PORTABLE, true,
         "Whether programs see one fixed computer, so that a seed gives the same run with another user, folder or cache. Also brings inotify."),
     Field::flag(FIXED_PATHS, false,
         "Whether portable programs also see one fixed PATH, and what is installed on the real one in fixed folders."),
     Field::words(SERVER, &[], "A server that runs beside `command`, which is then its client. Nodes become `machines`."),
     Field::words(FILES, &[], "Files and folders in `folder` of which each node gets a copy before its first start."),
     Field::flag(MACHINES, false,
-        "Whether nodes have TCP, UDP and a disk that loses unsynced writes even without a `server`. On machines, {node}, {name} and {address} are variables in arguments, environment and files."),
+        "Whether nodes have TCP and UDP even without a `server`. On machines, {node}, {name} and {address} are variables in arguments, environment and files."),
     duration("restart-after", 0, 0, "A server that ends starts again after this time. With 0, its end violates keeps-running."),
-    Field::words(disks::PATHS, &[], "Folders, such as \"/tmp\" or \"/var/lib/NAME\", of which each machine has its own on its disk. They start empty."),
-    one_of(disks::FILE_SYSTEM, disks::FILE_SYSTEMS, "strict", "What a machine's disk makes durable without a sync."),
-    one_of(disks::CRASH, disks::CRASHES, "power-failure", "What the fault `crash` does to a machine."),
-    one_of(disks::FAILED_SYNC, disks::FAILED_SYNCS, "no-space", "What a machine's sync does while the fault `full-disk` lasts."),
-    Field::words(disks::CORRUPT_FILES, &[], "The files and folders of a machine in which the fault `corrupt` flips bits, such as \"wal/*.log\". Default: all but `files`."),
+    Field::words(disks::PATHS, &[], "Folders, such as \"/tmp\" or \"/var/lib/NAME\", of which each node has its own on its disk. They start empty."),
+    one_of(disks::FILE_SYSTEM, disks::FILE_SYSTEMS, "ext4", "What a node's disk makes durable without a sync."),
+    one_of(disks::CRASH, disks::CRASHES, "power-failure", "What the fault `crash` does to a node."),
+    one_of(disks::FAILED_SYNC, disks::FAILED_SYNCS, "no-space", "What a sync does while the fault `full-disk` lasts."),
+    Field::words(disks::CORRUPT_FILES, &[], "The files and folders of a node in which the fault `corrupt` flips bits, such as \"wal/*.log\". Default: all but `files`."),
     Field::words(crate::INSTALL, &[], "Lines that say what to install. If a server, a client, a step or a library of theirs is missing, the run ends with an error that shows them."),
     Field::text("user", "", "The user that the programs of a node with a server take themselves for. Their real permissions do not change."),
     Field::words("setup", &[], "A command that fills a server's folder before its first start, such as initdb. It runs alone, and its result is cached."),
@@ -189,8 +188,6 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
         "first-node-number",
         custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
     );
-    improve_default(rules, START_SPREAD, OptionValue::Duration(SECOND));
-    improve_default(rules, PORTABLE, OptionValue::Flag(true));
     rules.require(PORTABLE, is_off(REAL_TIME));
     rules.require(FIXED_PATHS, is_on(PORTABLE).and(is_off(REAL_TIME)));
     rules.require("compute-limit", is_off(REAL_TIME));
@@ -201,16 +198,13 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
         }),
     );
     integration::declare_rules(rules);
-    disks::declare_rules(
-        rules,
-        &custom("machines", |scope| Options::of_job(scope.job).ok().is_none_or(|options| options.has_machines)),
-    );
+    disks::declare_rules(rules);
     operator::declare_rules(rules);
     rules.require("restart-after", custom("a server", |scope| has_node(scope, Duties::has_server)));
     rules.add_caution(unexpanded_variable);
 }
 
-/// Whether the nodes have sockets and disks. False for invalid options.
+/// Whether the nodes have sockets. False for invalid options.
 pub fn has_machines(job: &Job<'_>) -> bool {
     Options::of_job(job).is_ok_and(|options| options.has_machines)
 }
@@ -234,7 +228,7 @@ pub(crate) struct Options {
     /// For each node.
     pub(crate) duties: Vec<Duties>,
     pub(crate) roles: Roles,
-    /// Whether nodes have a simulated network and disk.
+    /// Whether nodes have a simulated network.
     pub(crate) has_machines: bool,
     /// Whether an earlier attempt at this run has shown that a program writes records.
     pub(crate) wants_records: bool,
@@ -323,6 +317,11 @@ impl Options {
             are_programs_allowed: settings.are_programs_allowed,
             logging: settings.logging,
         })
+    }
+
+    /// Whether quorate simulates the nodes' disks. In real time, a node's folder is a real one.
+    pub(crate) fn has_disks(&self) -> bool {
+        !self.is_real_time
     }
 
     pub(crate) fn has_leaders(&self) -> bool {

@@ -143,26 +143,22 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
     quorate_harness::settings::check(job, NAME, Some("the programs choose it"), false)?;
     let Setup { faults, disks, clocks, populations, until, .. } = job.setup;
     let has_fault = |is_selected: fn(&Fault) -> bool| faults.iter().any(|planned| is_selected(&planned.fault));
-    if options.has_machines {
-        if disks.iter().any(|disks| disks.capacity_bytes.is_some()) {
-            return Err(invalid(COMMAND, "a machine's disk has no size; remove capacity, or use the fault full-disk"));
-        }
-        if options.is_real_time {
-            let remedy =
-                crate::check_supervisor().map_or_else(|reason| format!("here, {reason}"), |()| "remove real-time".to_string());
-            return Err(invalid(REAL_TIME, format!("servers and machines need simulated time, on Linux for x86-64; {remedy}")));
-        }
-    } else if !disks.is_empty()
-        || has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..)))
-    {
-        return Err(invalid(
-            COMMAND,
-            "a program's folder is a real one; remove [disks], and the faults of disks other than wipe, or set machines = true",
-        ));
+    if options.has_machines && options.is_real_time {
+        let remedy =
+            crate::check_supervisor().map_or_else(|reason| format!("here, {reason}"), |()| "remove real-time".to_string());
+        return Err(invalid(REAL_TIME, format!("servers and machines need simulated time, on Linux for x86-64; {remedy}")));
+    }
+    let has_disk_fault = has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..)));
+    if !options.has_disks() && (!disks.is_empty() || has_disk_fault) {
+        let remedy = "remove [disks], and the faults of disks other than wipe";
+        return Err(invalid(REAL_TIME, format!("in real time, a program's folder is a real one; {remedy}")));
+    }
+    if disks.iter().any(|disks| disks.capacity_bytes.is_some()) {
+        return Err(invalid(COMMAND, "a program's disk has no size; remove capacity, or use the fault full-disk"));
     }
     let mut measured = job.setup.settings.queries().iter().flat_map(Query::selections);
-    if !options.has_machines && measured.any(|selection| selection.source == EventSource::ForcedWrites) {
-        return Err(invalid(COMMAND, "a program's folder is a real one, so forced_writes(…) sees nothing; set machines = true"));
+    if !options.has_disks() && measured.any(|selection| selection.source == EventSource::ForcedWrites) {
+        return Err(invalid(REAL_TIME, "in real time, a program's folder is a real one, so forced_writes(…) sees nothing"));
     }
     fn is_undetected(corruption: &Option<Corruption>) -> bool {
         corruption.is_some_and(|corruption| !corruption.undetected.is_never())

@@ -25,6 +25,8 @@ pub(crate) enum Effect {
     /// Appends a record. With the flag, it is forced to disk, and all that the node sends later waits for that.
     Append(Content, bool),
     Sync,
+    /// Forces the log to disk, and then sends a message. Nothing else waits for that.
+    SendWhenDurable(Outgoing),
     Halt,
     /// The index of the fact, its fields, and its term.
     Fact(usize, Content, u64),
@@ -128,6 +130,7 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (7, [value]) => Effect::CancelTimer(timer(value)?),
         (8, [record, Value::Bool(is_saved)]) => Effect::Append(content(record)?, *is_saved),
         (9, []) => Effect::Sync,
+        (9, [to, kind, value]) => Effect::SendWhenDurable(Outgoing::Send(node(to)?, message(kind, value)?)),
         (10, []) => Effect::Halt,
         (11, [fact, fields, term]) => Effect::Fact(index(fact)?, content(fields)?, term.as_number()?),
         (12, [metric, Value::Float(bits)]) => Effect::Observe(index(metric)?, f64::from_bits(*bits)),

@@ -12,16 +12,20 @@ pub(crate) struct Log {
     appended: u64,
     /// Those up to the last saved one.
     saved: u64,
+    /// Those that must reach the disk: up to the last saved one, or the last for which a message waits.
+    wanted: u64,
     /// Those that a forced write covers, complete or not.
     forced: u64,
     durable: u64,
     /// Each with the number of records that must be durable before it leaves.
     waiting: VecDeque<(u64, Outgoing)>,
+    /// Likewise, the messages of `send_when_durable`, which hold back no others.
+    after_sync: VecDeque<(u64, Outgoing)>,
 }
 
 impl Log {
     pub(crate) fn recovered(count: u64) -> Log {
-        Log { appended: count, saved: count, forced: count, durable: count, waiting: VecDeque::new() }
+        Log { appended: count, saved: count, wanted: count, forced: count, durable: count, ..Log::default() }
     }
 
     pub(crate) fn append(&mut self, ctx: &mut Ctx<'_>, record: Content, is_saved: bool) {
@@ -29,7 +33,14 @@ impl Log {
         self.appended += 1;
         if is_saved {
             self.saved = self.appended;
+            self.wanted = self.appended;
         }
+    }
+
+    /// Forces the records so far, and sends the message once they are durable.
+    pub(crate) fn send_when_durable(&mut self, ctx: &mut Ctx<'_>, outgoing: Outgoing) {
+        self.wanted = self.appended;
+        if self.wanted <= self.durable { send(ctx, outgoing) } else { self.after_sync.push_back((self.wanted, outgoing)) }
     }
 
     pub(crate) fn sync(&mut self, ctx: &mut Ctx<'_>) {
@@ -39,15 +50,17 @@ impl Log {
 
     /// Forces the saved records with group commit: one write at a time covers all that came before it.
     pub(crate) fn commit(&mut self, ctx: &mut Ctx<'_>) {
-        if self.saved > self.forced && self.forced == self.durable {
+        if self.wanted > self.forced && self.forced == self.durable {
             self.sync(ctx);
         }
     }
 
     pub(crate) fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.durable = self.durable.max(upto);
-        let released = self.waiting.iter().take_while(|(needed, _)| *needed <= self.durable).count();
-        self.waiting.drain(..released).for_each(|(_, outgoing)| send(ctx, outgoing));
+        for queue in [&mut self.waiting, &mut self.after_sync] {
+            let released = queue.iter().take_while(|(needed, _)| *needed <= self.durable).count();
+            queue.drain(..released).for_each(|(_, outgoing)| send(ctx, outgoing));
+        }
     }
 
     pub(crate) fn send(&mut self, ctx: &mut Ctx<'_>, outgoing: Outgoing) {

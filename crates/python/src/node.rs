@@ -185,6 +185,7 @@ impl Node {
             Effect::CancelTimer(timer) => self.timers.cancel(ctx, &timer),
             Effect::Append(record, is_saved) => self.log.append(ctx, record, is_saved),
             Effect::Sync => self.log.sync(ctx),
+            Effect::SendWhenDurable(outgoing) => self.log.send_when_durable(ctx, outgoing),
             Effect::Halt => ctx.halt(),
             Effect::Fact(kind, fields, term) => {
                 let fact = &class.description.facts[kind];

@@ -62,13 +62,3 @@ pub fn adapt_path(document: &Value, path: &[Step]) -> Vec<Step> {
     }
     adapted
 }
-
-/// The tables at a path of keys, in every entry of the lists on the way.
-pub(crate) fn tables_at<'a>(document: &'a mut Value, path: &[&str]) -> Vec<&'a mut Map<String, Value>> {
-    match (document, path) {
-        (Value::Array(items), _) => items.iter_mut().flat_map(|item| tables_at(item, path)).collect(),
-        (Value::Object(table), []) => vec![table],
-        (Value::Object(table), [key, rest @ ..]) => table.get_mut(*key).map_or(Vec::new(), |inner| tables_at(inner, rest)),
-        _ => Vec::new(),
-    }
-}

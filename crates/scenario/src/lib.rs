@@ -12,7 +12,6 @@ pub mod numbers;
 pub mod omissions;
 pub mod reading;
 pub mod statistics;
-pub mod stored;
 pub mod suggest;
 pub mod units;
 

@@ -32,6 +32,7 @@ mod sweeps;
 // Layer: entry points
 mod commands;
 mod outputs;
+mod replacement;
 mod testing;
 
 // Only the package `quorate` uses these.

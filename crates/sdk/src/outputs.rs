@@ -3,11 +3,10 @@
 use crate::event_tables::{Encoding, reserve_tables};
 use crate::files::reservation::{release_all, reserve};
 use crate::files::target::Target;
-use crate::files::{beginning, diagram_beside, probe_folder, refuse_foreign, result_folder};
-use crate::flags::{Command, HistoryCommand, TraceFlags, TraceFormat};
+use crate::files::{diagram_beside, probe_folder, refuse_foreign, result_folder};
+use crate::flags::{Command, HistoryCommand, HistoryFormat, TraceFlags, TraceFormat};
+use crate::replacement::{CSV, EDN, FileFormat, HTML, JSON, JSON_LINES, MARKDOWN, RUN, SVG, TEXT, XML, refuse_other_content};
 use crate::terminal::{CliError, PathText};
-use quorate_scenario::text::SOURCE_BYTES_MAX;
-use serde_json::Value;
 use std::fs::OpenOptions;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -15,44 +14,48 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Folder,
-    Scenario,
-    /// HTML, SVG or XML.
-    Markup,
-    /// Any other text.
-    Data,
+    File(FileFormat),
+    /// The command itself refuses any existing file.
+    NewFile,
 }
 
 /// The flags that name outputs. A folder precedes the files, because they may lie in it.
 fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
-    use Kind::{Data, Folder, Markup, Scenario};
+    use Kind::{File, Folder, NewFile};
     match command {
         Command::Run(flags) => vec![
             ("--out", flags.out.as_ref(), Folder),
-            ("--record", flags.record.as_ref(), Scenario),
-            ("--junit", flags.junit.as_ref(), Markup),
+            ("--record", flags.record.as_ref(), File(RUN)),
+            ("--junit", flags.junit.as_ref(), File(XML)),
         ],
         Command::Check(flags) => vec![
             ("--report", flags.report.as_ref(), Folder),
-            ("--junit", flags.junit.as_ref(), Markup),
-            ("--summary", flags.summary.as_ref(), Data),
+            ("--junit", flags.junit.as_ref(), File(XML)),
+            ("--summary", flags.summary.as_ref(), File(MARKDOWN)),
         ],
-        Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), Markup)],
-        Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
+        Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), File(XML))],
+        Command::Report(flags) => vec![("--out", Some(&flags.out), File(HTML))],
         Command::Trace(TraceFlags { to: Some(TraceFormat::Parquet | TraceFormat::Csv), out, .. }) => {
             vec![("--out", out.as_ref(), Folder)]
         }
-        Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
-        Command::Certify(flags) => vec![("--out", Some(&flags.out), Data), ("--events", flags.events.as_ref(), Data)],
-        Command::Verify(flags) => vec![("--out", flags.out.as_ref(), Data), ("--events", flags.events.as_ref(), Data)],
-        Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
-        Command::Explore(flags) => vec![("--out", flags.out.as_ref(), if flags.outcomes.is_some() { Folder } else { Scenario })],
-        Command::Why(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
+        Command::Trace(flags) => vec![("--out", flags.out.as_ref(), File(format_of_trace(flags)))],
+        Command::Certify(flags) => {
+            vec![("--out", Some(&flags.out), File(JSON)), ("--events", flags.events.as_ref(), File(JSON_LINES))]
+        }
+        Command::Verify(flags) => {
+            vec![("--out", flags.out.as_ref(), File(JSON)), ("--events", flags.events.as_ref(), File(JSON_LINES))]
+        }
+        Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), File(RUN))],
+        Command::Explore(flags) => vec![("--out", flags.out.as_ref(), if flags.outcomes.is_some() { Folder } else { File(RUN) })],
+        Command::Why(flags) => vec![("--plot", flags.plot.as_ref(), File(SVG))],
         Command::Sweep(flags) => vec![("--out", flags.out.as_ref().filter(|_| flags.missing.is_none()), Folder)],
-        Command::Plot(flags) => vec![("--out", flags.out.as_ref(), Markup), ("--data", flags.data.as_ref(), Data)],
-        Command::Table(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
-        Command::New(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
-        Command::History { command: HistoryCommand::Check(flags) } => vec![("--html", flags.html.as_ref(), Markup)],
-        Command::History { command: HistoryCommand::Convert(flags) } => vec![("--out", flags.out.as_ref(), Data)],
+        Command::Plot(flags) => vec![("--out", flags.out.as_ref(), File(SVG)), ("--data", flags.data.as_ref(), File(CSV))],
+        Command::Table(flags) => vec![("--plot", flags.plot.as_ref(), File(SVG))],
+        Command::New(flags) => vec![("--out", flags.out.as_ref(), NewFile)],
+        Command::History { command: HistoryCommand::Check(flags) } => vec![("--html", flags.html.as_ref(), File(HTML))],
+        Command::History { command: HistoryCommand::Convert(flags) } => {
+            vec![("--out", flags.out.as_ref(), File(format_of_history(flags.to)))]
+        }
         Command::Replay(_)
         | Command::Playground(_)
         | Command::Merge(_)
@@ -67,6 +70,25 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         | Command::Schema(_)
         | Command::Completions { .. }
         | Command::Man => Vec::new(),
+    }
+}
+
+fn format_of_trace(flags: &TraceFlags) -> FileFormat {
+    match flags.output_format() {
+        TraceFormat::Svg | TraceFormat::Blocks => SVG,
+        TraceFormat::Html => HTML,
+        TraceFormat::Chrome => JSON,
+        TraceFormat::Jsonl | TraceFormat::Otlp => JSON_LINES,
+        TraceFormat::Text | TraceFormat::Shiviz | TraceFormat::Logs => TEXT,
+        TraceFormat::Parquet | TraceFormat::Csv => unreachable!("tables go to a folder"),
+    }
+}
+
+fn format_of_history(format: HistoryFormat) -> FileFormat {
+    match format {
+        HistoryFormat::Quorate | HistoryFormat::Json => JSON_LINES,
+        HistoryFormat::Edn => EDN,
+        HistoryFormat::Text | HistoryFormat::Log => TEXT,
     }
 }
 
@@ -94,7 +116,9 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
                 check_file(path, &file, planned_folder.as_deref()).map_err(io_error)?;
                 let is_run = matches!(command, Command::Run(_) | Command::Test(_));
                 refuse_part_of_result(&label, &file, planned_folder.as_deref().filter(|_| is_run))?;
-                refuse_other_content(&label, &file, kind)?;
+                if let Kind::File(format) = kind {
+                    refuse_other_content(&label, &file, format)?;
+                }
             }
             (Target::Stream, _) => {}
             (Target::StandardOutput | Target::StandardError, _) => continue,
@@ -139,33 +163,5 @@ fn refuse_part_of_result(label: &str, file: &Path, planned_result: Option<&Path>
     match is_part {
         true => Err(CliError::Input(format!("{label} would overwrite a part of a stored result; write to another file"))),
         false => Ok(()),
-    }
-}
-
-/// Extensions of the files that quorate reads.
-const INPUT_EXTENSIONS: [&str; 11] = ["toml", "json", "jsonl", "edn", "txt", "log", "csv", "tsv", "dot", "gml", "gz"];
-
-/// Fails if the output would replace a file that is evidently meant as an input. That happens when the value of a flag is
-/// forgotten, as in `quorate check --junit a.toml b.toml`.
-fn refuse_other_content(label: &str, file: &Path, kind: Kind) -> Result<(), CliError> {
-    let Some(text) = beginning(file, SOURCE_BYTES_MAX as u64) else { return Ok(()) };
-    let text = text.trim_start_matches('\u{feff}').trim();
-    let has_input_extension =
-        file.extension().is_some_and(|found| INPUT_EXTENSIONS.iter().any(|input| found.eq_ignore_ascii_case(input)));
-    let content = match kind {
-        _ if text.is_empty() || text.starts_with('<') => return Ok(()),
-        Kind::Markup | Kind::Data if is_scenario_or_table(text) => "a scenario or table",
-        Kind::Markup if has_input_extension => "a data file",
-        _ => return Ok(()),
-    };
-    Err(CliError::Input(format!("{label} would overwrite {content}; write to another file")))
-}
-
-fn is_scenario_or_table(text: &str) -> bool {
-    let states_schema =
-        |line: &str| line.trim_start().strip_prefix("schema").is_some_and(|rest| rest.trim_start().starts_with('='));
-    match serde_json::from_str::<Value>(text) {
-        Ok(document) => document["schema"].is_number() && document["name"].is_string(),
-        Err(_) => text.lines().any(states_schema),
     }
 }

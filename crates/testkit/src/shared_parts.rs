@@ -1,4 +1,4 @@
-//! Tests that a protocol gains from the shared parts that `schema = 2` turns on.
+//! Tests that a protocol gains from the shared parts that `schema = 1` turns off.
 
 use crate::Suite;
 use quorate_harness::registry::Registry;
@@ -25,15 +25,19 @@ pub fn by_schema(suite: &Suite, metric: &str, keys: &str) -> [f64; 2] {
     })
 }
 
-/// Asserts that a latency of 300 ms multiplies the messages only with `schema = 1`.
+/// Asserts that a latency of 300 ms adds hardly any messages. With a resend interval far below that, only fixed timers go on
+/// multiplying them once the links have been measured.
 pub fn assert_resends_adapt(suite: &Suite, protocol: &str) {
-    let [[near, _], [fixed, adaptive]] = ["1ms", "300ms"].map(|latency| {
+    let cases = [("1ms", "{}"), ("300ms", "{}"), ("300ms", "{ resend = '200ms' }")];
+    let [[near, _], omitted, [fixed, adaptive]] = cases.map(|(latency, options)| {
         let keys = format!(
-            "nodes = 4\nduration = '30s'\nprotocol = '{protocol}'\nnetwork.latency = '{latency}'
-            workload.clients = [{{ every = '2s', until = '20s', mix.updates = 1, keys = 1000, ask = 'any' }}]"
+            "nodes = 4\nduration = '110s'\nprotocol.{protocol} = {options}\nnetwork.latency = '{latency}'
+            workload.clients = [{{ every = '2s', until = '100s', mix.updates = 1, keys = 1000, ask = 'any' }}]
+            measures.late = 'messages(during = 50s..)'"
         );
-        by_schema(suite, "messages.total", &keys)
+        by_schema(suite, "late", &keys)
     });
+    assert!(omitted.iter().all(|far| *far <= 1.1 * near), "{protocol}: {near} messages become {omitted:?}");
     assert!(fixed > 1.3 * near && adaptive <= 1.1 * near, "{protocol}: {near} messages become {fixed} and {adaptive}");
 }
 

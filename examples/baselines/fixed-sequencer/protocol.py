@@ -1,7 +1,7 @@
 """Total order broadcast by a fixed sequencer (Défago, Schiper and Urbán 2004, §4.1, unicast-broadcast).
 
 No node takes over: delivery stops while the sequencer is down, and resumes from its log.
-All that a node sends after `ctx.save` waits for the disk, so a message to itself signals that the record is durable.
+A message that relies on a record waits for the disk, and holds back no other.
 """
 
 from dataclasses import dataclass
@@ -81,8 +81,8 @@ class FixedSequencer(Actor):
         if request.message not in self.submitted:
             self.submitted.add(request.message)
             self.recent.add(request.message)
-            ctx.save(Submit(request.message))
-            ctx.send(SEQUENCER, Submit(request.message))
+            ctx.append(Submit(request.message))
+            ctx.send_when_durable(SEQUENCER, Submit(request.message))
 
     def on_message(self, ctx: Context, sender: int, message: Submit | Order | Stored | Missing | Beat) -> None:
         match message:
@@ -94,7 +94,7 @@ class FixedSequencer(Actor):
             case Stored(count):
                 self.deliver(ctx, count)
             case Missing(first, end):
-                ctx.resend(sender, Order(first, self.sequence[first:end]))
+                ctx.resend(sender, Order(first, self.delivered[first:end]))
             case Beat(count):
                 self.announced_count = max(self.announced_count, count)
                 self.request_missing(ctx)
@@ -117,9 +117,9 @@ class FixedSequencer(Actor):
     # The sequencer
 
     def handle_submit(self, ctx: Context, sender: int, message: int) -> None:
-        if message in self.sequence:
-            ctx.resend(sender, Order(self.sequence.index(message), [message]))
-        elif message not in self.pending:
+        if message in self.delivered:  # So its number is on disk.
+            ctx.resend(sender, Order(self.delivered.index(message), [message]))
+        elif message not in self.sequence and message not in self.pending:
             self.pending.append(message)
             if len(self.pending) >= self.batch:
                 self.order_batch(ctx)
@@ -130,20 +130,18 @@ class FixedSequencer(Actor):
         order = Order(len(self.sequence), self.pending)
         self.pending = []
         ctx.cancel_timer("linger")
-        if self.send_before_sync:
-            ctx.broadcast(order)
-            self.store(ctx, order)
-        else:
-            self.store(ctx, order)
-            ctx.broadcast(order)
+        self.store(ctx, order)
+        send = ctx.send if self.send_before_sync else ctx.send_when_durable
+        for node in ctx.others:
+            send(node, order)
 
     # Every receiver
 
     def store(self, ctx: Context, order: Order) -> None:
         if order.first + len(order.messages) > len(self.sequence):
             self.insert(order)
-            ctx.save(order)
-            ctx.send(ctx.node, Stored(len(self.sequence)))
+            ctx.append(order)
+            ctx.send_when_durable(ctx.node, Stored(len(self.sequence)))
 
     def insert(self, order: Order) -> None:
         for number, message in enumerate(order.messages, order.first):

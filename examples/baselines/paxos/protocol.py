@@ -1,6 +1,6 @@
 """Single-decree Paxos (Lamport, "Paxos made simple", 2001, §2), with one instance for each key.
 
-Every node is proposer, acceptor and learner. All that a node sends after `ctx.save` waits for the disk.
+Every node is proposer, acceptor and learner. A message that relies on a record waits for the disk, and holds back no other.
 """
 
 from dataclasses import dataclass, field
@@ -86,16 +86,14 @@ class Paxos(Actor):
         self.proposers: dict[int, Proposer] = {}
         self.clients: dict[int, list[Propose]] = {}
         self.chosen: dict[int, Propose] = {}
-        self.saved_count = 0  # A learner shares only saved values, because their positions survive a crash.
         self.cursors = [0] * ctx.nodes  # How many values this node has fetched from each learner.
         self.undecided: set[int] = set()  # Keys with an accepted value but no chosen one, as of the last catch-up.
         ctx.set_timer("catch-up", self.catch_up / 2, self.catch_up)
 
-    def on_recover(self, ctx: Context, records: list[Prepare | Accept | Propose | None]) -> None:
+    def on_recover(self, ctx: Context, records: list[Prepare | Accept | Propose]) -> None:
         self.promised = {record.key: record.ballot for record in records if isinstance(record, Prepare | Accept)}
         self.accepted = {record.key: record for record in records if isinstance(record, Accept)}
         self.chosen = {record.key: record for record in records if isinstance(record, Propose)}
-        self.saved_count = len(self.chosen)
         for key, chosen in self.chosen.items():
             ctx.decide(key, chosen.value)
 
@@ -110,14 +108,14 @@ class Paxos(Actor):
     def on_message(self, ctx: Context, sender: int, message: Message) -> None:
         match message:
             case Prepare() | Accept():
-                ctx.send(sender, self.answer_as_acceptor(ctx, message))
+                ctx.send_when_durable(sender, self.answer_as_acceptor(ctx, message))
             case Promise() | Accepted() | Refuse():
                 self.handle_answer(ctx, sender, message)
             case Chosen(value):
                 self.learn(ctx, value)
             case Ask(first):
-                end = min(first + PAGE_SIZE, self.saved_count)
-                ctx.send(sender, Learned(list(self.chosen.values())[first:end], end))
+                end = min(first + PAGE_SIZE, len(self.chosen))  # The positions of the values must survive a crash.
+                ctx.send_when_durable(sender, Learned(list(self.chosen.values())[first:end], end))
             case Learned(values, end) if end - len(values) <= self.cursors[sender] < end:
                 self.cursors[sender] = end
                 for value in values:
@@ -132,7 +130,8 @@ class Paxos(Actor):
         if proposer.preempted_by:
             self.start_ballot(ctx, proposer.value, above=proposer.preempted_by)
         else:
-            for acceptor in sorted(set(range(ctx.nodes)) - proposer.answered):
+            is_ballot_durable = isinstance(proposer.request, Accept) or ctx.node in proposer.answered
+            for acceptor in sorted(set(range(ctx.nodes)) - proposer.answered) if is_ballot_durable else []:
                 ctx.resend(acceptor, proposer.request)
             ctx.set_timer(timer, self.retry_min, self.retry_max)
 
@@ -146,16 +145,12 @@ class Paxos(Actor):
         self.promised[key] = ballot  # Accepting a ballot also promises it.
         if isinstance(request, Prepare):
             if ballot > promised:
-                self.save(ctx, request)
+                ctx.append(request)
             return Promise(key, ballot, self.accepted.get(key))
         if request != self.accepted.get(key):
             self.accepted[key] = request
-            self.save(ctx, request)
+            ctx.append(request)
         return Accepted(key, ballot)
-
-    def save(self, ctx: Context, record: Prepare | Accept | None) -> None:
-        ctx.save(record)  # Also forces the chosen values that precede the record in the log.
-        self.saved_count = len(self.chosen)
 
     # The proposer (§2.2)
 
@@ -167,7 +162,9 @@ class Paxos(Actor):
 
     def send_request(self, ctx: Context, proposer: Proposer) -> None:
         self.proposers[proposer.request.key] = proposer
-        ctx.multicast(set(range(ctx.nodes)) - proposer.answered, proposer.request)
+        send = ctx.send_when_durable if isinstance(proposer.request, Prepare) else ctx.send
+        for acceptor in range(ctx.nodes):
+            send(acceptor, proposer.request)
         ctx.set_timer(proposer.request.key, self.retry_min, self.retry_max)
 
     def handle_answer(self, ctx: Context, acceptor: int, answer: Promise | Accepted | Refuse) -> None:
@@ -209,8 +206,6 @@ class Paxos(Actor):
         if ctx.others:
             learner = ctx.random.choice(ctx.others)
             ctx.send(learner, Ask(self.cursors[learner]))
-        if self.saved_count < len(self.chosen):
-            self.save(ctx, None)
         undecided = self.accepted.keys() - self.chosen.keys()
         for key in sorted((undecided & self.undecided) - self.proposers.keys()):  # Their proposer may have crashed.
             self.start_ballot(ctx, self.accepted[key].value)

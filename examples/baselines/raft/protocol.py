@@ -1,7 +1,7 @@
 """Raft (Ongaro and Ousterhout 2014, figure 2), with pipelined appends. Section numbers refer to that paper.
 
 Reads go through the log. The model has no pre-vote, snapshots or membership changes.
-All that a server sends after `ctx.save` waits for the disk, so a message to itself signals that the record is durable.
+All that a server sends after saving its term and vote waits for the disk. An entry holds back only its acknowledgement.
 """
 
 from dataclasses import dataclass, field
@@ -227,8 +227,8 @@ class Raft(Actor):
         self.log.append(entry)
         for follower in ctx.others:
             self.send_entries(ctx, follower)
-        ctx.save(entry)  # After the sends, so that the leader writes in parallel with its followers.
-        ctx.send(ctx.node, Appended(self.term, True, entry.index))
+        ctx.append(entry)  # The leader writes in parallel with its followers, and counts its copy once that is on disk.
+        ctx.send_when_durable(ctx.node, Appended(self.term, True, entry.index))
 
     def send_entries(self, ctx: Context, follower: int, is_repeat: bool = False) -> None:
         peer = self.progress[follower]
@@ -272,9 +272,9 @@ class Raft(Actor):
         for entry in append.entries:
             if not self.has_entry(entry.index, entry.term):
                 self.log[entry.index :] = [entry]  # Deletes a conflicting entry and all that follow it.
-                ctx.save(entry)
+                ctx.append(entry)
         match_index = append.prev_log_index + len(append.entries)
-        ctx.send(leader, answer(self.term, True, match_index))
+        ctx.send_when_durable(leader, answer(self.term, True, match_index))
         self.commit(ctx, min(append.leader_commit, match_index))
 
     def handle_appended(self, ctx: Context, sender: int, answer: Appended) -> None:

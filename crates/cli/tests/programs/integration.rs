@@ -66,7 +66,7 @@ pub(crate) fn a_test_gets_copies_of_its_files() {
     folder.write("lib/shared.sh", "name='{name}'");
     assert_says(&run(&folder, "--seeds 2"), 0, &["HELD"]);
     for input in ["test.sh", "lib/shared.sh"] {
-        assert_says(&folder.line(&format!("check run.toml --allow-programs --junit {input}")), 2, &[input, "input"]);
+        assert_says(&folder.line(&format!("check run.toml --allow-programs --junit {input}")), 2, &[input, "overwrite"]);
     }
     assert_says(&folder.line("run run.toml"), 2, &["--allow-programs"]);
 }

@@ -66,7 +66,7 @@ fn main() {
         threads_and_recording_do_not_change_a_run_with_faults,
         a_lost_message_is_found_shrunk_and_explained,
         a_stale_read_of_seq_kv_is_found,
-        the_folder_survives_a_crash_but_not_a_wipe,
+        unsynced_files_survive_a_kill_but_not_a_crash_or_a_wipe,
         threads_race_unless_they_lock,
         clocks_follow_the_scenario,
         misconduct_names_the_node_the_line_and_the_remedy,
@@ -300,11 +300,13 @@ fn a_stale_read_of_seq_kv_is_found() {
     assert_says(&test_store("unique-ids", &format!("{SMALL} --seeds 2"), "seq-kv"), 0, &["HELD"]);
 }
 
-fn the_folder_survives_a_crash_but_not_a_wipe() {
+fn unsynced_files_survive_a_kill_but_not_a_crash_or_a_wipe() {
     let flags = "--node-count 1 --time-limit 3 --rate 20 --nemesis kill --nemesis-interval 0.3";
     if is_thorough() {
         assert_says(&test_store("g-counter", flags, "memory"), 1, &["final-reads is violated"]);
     }
+    assert_says(&test_store("g-counter", flags, "file"), 1, &["final-reads is violated"]);
+    let flags = &format!("{flags} --set crash=kill");
     assert_says(&test_store("g-counter", flags, "file"), 0, &["HELD"]);
     assert_says(
         &test_store("g-counter", &format!("{flags} --set nemesis.wipe.every=1s"), "file"),
@@ -528,7 +530,7 @@ fn events_are_measured_or_refused() {
         &["delay-by-kind has no effect"],
     );
     assert_says(&run("catch_up() <= 1s", ""), 2, &["does not report which updates it holds"]);
-    assert_says(&run("forced_writes() <= 1", ""), 2, &["set machines = true"]);
+    assert_says(&run("forced_writes() <= 1", " --real-time"), 2, &["sees nothing"]);
 }
 
 fn verdicts_reach_junit_and_result_folders() {
@@ -606,7 +608,7 @@ fn wrong_input_is_refused() {
         ("--bin ./node -w lin-kv --converges-within 1", "does not measure convergence"),
         ("--bin ./node -w g-set --set workload.clients[0].mix.cas=1", "has only reads and updates"),
         ("--bin ./node --set network.corruption={probability=0.5,undetected=1}", "cannot be falsified"),
-        ("--bin ./node --set disks.sync=1ms", "remove [disks]"),
+        ("--bin ./node --real-time --set disks.sync=1ms", "remove [disks]"),
     ];
     for (flags, message) in cases {
         assert_says(&folder.line(&format!("test {flags}")), 2, &[message]);

@@ -14,7 +14,7 @@ pub struct Options {
     #[option(default = "500ms", tunes = Timeout)]
     pub view_timeout: Nanos,
     /// Interval between status messages from a replica that makes no progress. Peers reply with the messages that it missed.
-    #[option(name = "status-every", default = "100ms", tunes = ResendInterval)]
+    #[option(name = "status-every", default = "100ms", tunes = Period)]
     pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
     #[option(name = "batch", default = 16, range = 1..=10_000, tunes = InFlightLimit)]

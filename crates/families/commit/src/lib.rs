@@ -57,7 +57,6 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionError, OptionRules, Options};
 use quorate::prelude::*;
 use quorate::registry::Job;
@@ -129,10 +128,10 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
         quorate_harness::options::reach::declare_narrower_updates(rules, options::narrower_updates);
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.tunes("prepare-timeout", Tuning::Timeout);
         rules.tunes("lock-timeout", Tuning::Timeout);
-        rules.tunes("commit-timeout", Tuning::ResendInterval);
+        rules.tunes("commit-timeout", Tuning::Period);
         rules.tunes("group-commit", Tuning::GroupCommit);
         A::declare_promises(rules);
     }

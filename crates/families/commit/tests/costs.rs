@@ -60,12 +60,13 @@ fn a_short_timeout_adapts_to_the_round_trip() {
     for protocol in ["two-phase-commit", "three-phase-commit", "paxos-commit"] {
         let [[needed, _], [fixed, adaptive]] = ["5s", "100ms"].map(|timeout| {
             let keys = format!(
-                "nodes = 3\nduration = '60s'\nprotocol.{protocol}.commit-timeout = '{timeout}'\nnetwork.latency = '200ms'
-                workload.clients = [{{ every = '3s', until = '30s', mix.updates = 1, keys = 1000, ask = 'any' }}]"
+                "nodes = 3\nduration = '330s'\nprotocol.{protocol}.commit-timeout = '{timeout}'\nnetwork.latency = '200ms'
+                workload.clients = [{{ every = '3s', until = '300s', mix.updates = 1, keys = 1000, ask = 'any' }}]
+                measures.late = 'messages(during = 100s..)'"
             );
-            by_schema(&SUITE, "messages.total", &keys)
+            by_schema(&SUITE, "late", &keys)
         });
-        assert!(fixed > 1.5 * needed && adaptive <= 1.1 * needed, "{protocol}: {needed} messages become {fixed} and {adaptive}");
+        assert!(fixed > 1.5 * needed && adaptive == needed, "{protocol}: {needed} messages become {fixed} and {adaptive}");
     }
 }
 

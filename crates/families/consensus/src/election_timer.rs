@@ -1,4 +1,4 @@
-//! The election timeouts of Raft and Multi-Paxos, with the options `candidate-backoff`, `keep-backoff` and `postpone-once`.
+//! The election timeouts of Raft and Multi-Paxos, with the options `candidate-backoff` and `keep-backoff`.
 
 use quorate::candidate_backoff::CandidateBackoff;
 use quorate_engine::collections::ChunkSet;
@@ -19,7 +19,7 @@ pub(crate) struct ElectionTimer {
     backoff: CandidateBackoff,
     /// While the server backs off: the candidates that it has supported since its own attempt failed.
     supported: Option<ChunkSet<NodeId>>,
-    /// With `postpone-once`: the candidates that have restarted the timer since the server last had a leader.
+    /// In Multi-Paxos: the candidates that have restarted the timer since the server last had a leader.
     postponed_by: Option<ChunkSet<NodeId>>,
     /// The value of `keep-backoff`.
     keeping_time: Nanos,

@@ -15,9 +15,10 @@
 //! does a Paxos acceptor before it asks for a decision with a ballot of its own. With `tolerate-reordering`, a Multi-Paxos
 //! follower waits before it asks for chosen values.
 //!
-//! With `candidate-backoff`, a Paxos node without a client leaves a key to an active proposer, and a Multi-Paxos candidate does
-//! not give up for a lower ballot. Despite `postpone-once`, a candidate may then restart an acceptor's election timer again
-//! after the acceptor's own campaign has failed.
+//! With `candidate-backoff`, a Paxos node without a client leaves a key to an active proposer.
+//!
+//! A Multi-Paxos candidate never gives up for a lower ballot. It restarts an acceptor's election timer only once; with
+//! `candidate-backoff`, once more after each failed campaign of that acceptor.
 //!
 //! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 

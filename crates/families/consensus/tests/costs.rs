@@ -1,5 +1,5 @@
-//! Tests that slow links, jitter, rival candidates and snapshots cost no more than they must in schema 2, and that schema 1 counts
-//! its repeats.
+//! Tests that slow links, jitter, rival candidates and snapshots cost no more than they must, and that the fixed timers of schema 1
+//! count their repeats.
 
 use quorate_harness::registry::Registry;
 use quorate_run::run::{Verify, run_seed};
@@ -56,7 +56,7 @@ fn raft_waits_for_overtaken_appends() {
 fn paxos_repeats_nothing_on_a_slow_link() {
     let settings = "nodes = 5\nprotocol = 'paxos'\nnetwork.latency.uniform = ['240ms', '360ms']";
     let closed_form = ["messages(role = retry) == 0", "messages(role = protocol) == 20 * paxos.decided"];
-    check(settings, 5, [&["messages(role = retry) > 40 * paxos.decided"], &closed_form]);
+    check(settings, 5, [&[], &closed_form]);
 }
 
 #[test]
@@ -72,6 +72,7 @@ fn rival_candidates_soon_have_a_leader() {
 fn a_snapshot_frees_the_space_that_it_replaces() {
     for protocol in ["raft", "multi-paxos"] {
         let settings = format!("nodes = 3\ndisks.capacity = '8KB'\nprotocol.{protocol}.snapshot-every = 10");
-        check(&settings, 100, [&["ops.ok < 130"], &["ops.unknown == 0", "ops.ok > 160"]]);
+        check(&settings, 100, [&["ops.unknown == 0", "ops.ok > 160"]; 2]);
+        check(&format!("{settings}\nprotocol.{protocol}.reclaim-space = false"), 100, [&["ops.ok < 130"]; 2]);
     }
 }

@@ -1,4 +1,4 @@
-//! Seeds in which a correct protocol needs an option for its liveness, or reaches the limit of what it promises.
+//! Seeds in which a correct protocol needs a rarely used step for its liveness, or reaches the limit of what it promises.
 
 use crate::SUITE;
 use quorate_testkit::seeds::{assert_fails, assert_holds};
@@ -6,23 +6,26 @@ use quorate_testkit::{effort, sample};
 
 #[test]
 fn a_candidate_that_hears_nobody_postpones_the_others_only_once() {
-    for seed in [3698, 9490] {
-        assert_fails(&SUITE, "paxos/leader-swarm protocol.multi-paxos.postpone-once=false", seed, "soon");
-        assert_holds(&SUITE, "paxos/leader-swarm", seed);
-    }
+    assert_fails(&SUITE, "paxos/multi-stress-swarm variant=postpone-endlessly", 2, "no-late-retries");
+    assert_holds(&SUITE, "paxos/multi-stress-swarm", 2);
 }
 
 #[test]
 fn a_deposed_leader_owes_no_answer_to_a_client_that_does_not_retry() {
-    assert_holds(&SUITE, "paxos/multi-swarm expect.occurs=consensus.unserved==1", 5512);
+    let settings = [
+        "first-leader=0 check-quorum=false network.latency=10ms",
+        "nemesis={quiet='14s',drift={every='1s',lasts='1s',ppm=1}}",
+        "faults=[{at='5s',for='2s',partition={isolate=0}}]",
+        "workload={updates=[{at='500ms',from=0},{at='7001ms',from=0,timeout='4s'}]}",
+        "expect.occurs=consensus.unserved==1",
+    ];
+    assert_holds(&SUITE, &format!("paxos/multi-swarm {}", settings.join(" ")), 2);
 }
 
 #[test]
 fn a_learner_that_misses_its_removal_asks_for_it() {
-    for (scenario, seed) in sample(1, [("raft/swarm", 5436), ("raft/swarm parameters.n=7", 1736)]) {
-        assert_fails(&SUITE, &format!("{scenario} protocol.raft.learners-ask=false"), seed, "converges");
-        assert_holds(&SUITE, scenario, seed);
-    }
+    assert_fails(&SUITE, "raft/removed-learner variant=learner-never-asks", 1, "converges");
+    assert_holds(&SUITE, "raft/removed-learner", 1);
 }
 
 #[test]

@@ -33,21 +33,25 @@ fn writes_that_arrive_during_a_forced_write_share_the_next() {
 }
 
 #[test]
-fn nothing_is_repeated_on_a_slow_network_without_loss() {
-    for protocol in [
-        "payments = {}",
-        "riak-counter = { w = 2, interval = '200ms' }",
-        "g-counter = { replication = 'delta', interval = '200ms' }",
+fn a_slow_network_without_loss_gets_repeats_only_until_it_is_measured() {
+    for (protocol, is_too_short) in [
+        ("payments = {}", false),
+        ("riak-counter = { w = 2, interval = '200ms' }", true),
+        ("g-counter = { replication = 'delta', interval = '200ms' }", true),
     ] {
         let scenario = format!(
             "nodes = 3
             duration = '6s'
             protocol.{protocol}
             network.latency = '300ms'
-            workload.clients = [{{ count = 3, until = '2s', rate = '10/s', mix.updates = 1 }}]"
+            workload.clients = [{{ count = 3, until = '3s', rate = '10/s', mix.updates = 1 }}]"
         );
-        check(1, &scenario, "messages(role = retry) > 0");
-        check(2, &scenario, "messages(role = retry) == 0");
+        if is_too_short {
+            check(1, &scenario, "messages(role = retry, during = 2500ms..) > 0");
+            check(2, &scenario, "messages(role = retry, during = 2500ms..) == 0");
+        } else {
+            check(2, &scenario, "messages(role = retry) == 0");
+        }
     }
 }
 

@@ -33,8 +33,8 @@ fn writes_that_arrive_during_a_forced_write_share_the_next() {
 }
 
 #[test]
-fn nothing_is_repeated_on_a_slow_network_without_loss() {
-    for protocol in ["flooding-broadcast = {}", "flooding-broadcast.resend = '100ms'"] {
+fn a_slow_network_without_loss_gets_repeats_only_until_it_is_measured() {
+    for (protocol, is_too_short) in [("flooding-broadcast = {}", false), ("flooding-broadcast.resend = '100ms'", true)] {
         let scenario = format!(
             "nodes = 3
             duration = '6s'
@@ -42,7 +42,11 @@ fn nothing_is_repeated_on_a_slow_network_without_loss() {
             network.latency = '300ms'
             workload.clients = [{{ count = 3, until = '2s', rate = '10/s', mix.updates = 1 }}]"
         );
-        check(1, &scenario, "messages(role = retry) > 0");
-        check(2, &scenario, "messages(role = retry) == 0");
+        if is_too_short {
+            check(1, &scenario, "messages(role = retry, during = 1500ms..) > 0");
+            check(2, &scenario, "messages(role = retry, during = 1500ms..) == 0");
+        } else {
+            [1, 2].into_iter().for_each(|schema| check(schema, &scenario, "messages(role = retry) == 0"));
+        }
     }
 }

@@ -11,7 +11,7 @@ use quorate::label::Label;
 use quorate::prelude::*;
 pub(crate) use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::fault::Fault;
-use quorate_engine::time::{SECOND, format_duration};
+use quorate_engine::time::format_duration;
 
 pub(crate) const BYTES: (Cost, &str) = (Cost::Bytes, "a message or record holds only the fields and entries that its step needs");
 pub(crate) const RETRIES: (Cost, &str) = (
@@ -89,12 +89,10 @@ struct Usage {
     rates: Rate<Permit>,
     open: ChunkMap<(NodeId, Label, (u64, u64)), OpenRequest>,
     answered: ChunkSet<Permit>,
-    shortest_round_trips: ChunkMap<Label, Nanos>,
 }
 
 #[derive(Clone, Copy)]
 struct OpenRequest {
-    first_sent: Time,
     last_sent: Time,
 }
 
@@ -221,7 +219,7 @@ impl Judge<'_> {
     /// Notes the first transmission of a request.
     pub(crate) fn open(&mut self, to: NodeId, what: &'static str, item: impl Item) {
         self.usage.answered.remove(&(to, item.key(), Label(what)));
-        self.usage.open.entry((to, Label(what), item.key())).or_insert(OpenRequest { first_sent: self.at, last_sent: self.at });
+        self.usage.open.entry((to, Label(what), item.key())).or_insert(OpenRequest { last_sent: self.at });
     }
 
     pub(crate) fn close(&mut self, from: NodeId, what: &'static str, item: impl Item) {
@@ -238,16 +236,9 @@ impl Judge<'_> {
     }
 
     fn close_key(&mut self, from: NodeId, what: Label, key: (u64, u64)) {
-        let Some(request) = self.usage.open.remove(&(from, what, key)) else { return };
-        self.usage.answered.insert((from, key, what));
-        let shortest = self.usage.shortest_round_trips.entry(what).or_insert(Nanos::MAX);
-        *shortest = self.at.since(request.first_sent).min(*shortest);
-    }
-
-    /// A lower bound on the timeout of a request, which does not depend on how the node estimates round trips.
-    fn least_timeout(&self, what: &'static str, interval: Nanos) -> Nanos {
-        let shortest = self.usage.shortest_round_trips.get(&Label(what)).copied().unwrap_or(Nanos::MAX);
-        if self.is_adaptive { shortest.min(10 * interval).min(SECOND).max(interval) } else { interval }
+        if self.usage.open.remove(&(from, what, key)).is_some() {
+            self.usage.answered.insert((from, key, what));
+        }
     }
 
     /// Judges the repeat of a request. One from before a restart may be repeated at once.
@@ -256,7 +247,7 @@ impl Judge<'_> {
         self.require(Cost::Messages, !is_answered, "it has the answer already");
         let Some(request) = self.usage.open.get_mut(&(to, Label(what), item.key())) else { return self.open(to, what, item) };
         let last_sent = std::mem::replace(&mut request.last_sent, self.at);
-        self.waited(Cost::Retries, last_sent, self.least_timeout(what, interval), "its last copy");
+        self.waited(Cost::Retries, last_sent, interval, "its last copy");
     }
 
     /// Like [`Judge::repeat`], where without `adaptive-resend` a shared timer also repeats a request that has only just left.

@@ -47,7 +47,7 @@ fn costs(changes: &[&str]) -> Costs {
 #[test]
 fn a_broadcast_on_a_slow_network_costs_its_closed_form() {
     assert_eq!(costs(&[]), Costs { ratio: 1.0, retries: 0 });
-    assert!(costs(&["schema=1"]).ratio > 5.0);
+    assert!(costs(&["adaptive-resend=false", "resend=100ms"]).ratio > 5.0);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn repeats_follow_the_round_trip() {
 
 #[test]
 fn repeats_end_although_the_first_timeout_is_too_short() {
-    let slow = ["protocol=unique-ids", "network.latency=1500ms", "duration=200s"];
+    let slow = ["protocol=unique-ids", "resend=100ms", "network.latency=1500ms", "duration=200s"];
     let retries_until = |end| costs(&[slow.as_slice(), &[end]].concat()).retries;
     let early = retries_until("workload.clients[0].until=60s");
     assert!(early > 0);

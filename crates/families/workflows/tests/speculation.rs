@@ -36,7 +36,7 @@ fn transactions_finish_although_every_lock_expires() {
 
 #[test]
 fn a_restarted_worker_releases_the_locks_of_its_lost_transactions() {
-    let (scenario, seed) = ("workflows/speculation-swarm", 80_000_159);
-    assert_fails(&SUITE, &format!("{scenario} protocol.speculation.release-locks=false"), seed, "all-done");
+    let (scenario, seed) = ("workflows/speculation-lost-locks", 1);
+    assert_fails(&SUITE, &format!("{scenario} variant=keeps-lost-locks"), seed, "soon");
     assert_holds(&SUITE, scenario, seed);
 }

@@ -1,7 +1,6 @@
 //! The conditions, presets, warnings and promises of a protocol's options, which [`Field`] has no room for.
 
 use super::conditions::{Condition, Scope};
-use super::schemas::SchemaRules;
 use super::{Field, OptionError, OptionValue, Options, Tuning, Values, fields_of_table};
 use crate::hosted::intern;
 use crate::registry::Job;
@@ -24,7 +23,6 @@ pub struct OptionRules {
     undrawn: Vec<&'static str>,
     runs_on_any_topology: bool,
     pub(super) tunings: Vec<(&'static str, Tuning)>,
-    pub(super) schemas: SchemaRules,
     pub(crate) promised_order: Option<crate::orders::DeliveryOrder>,
     pub(super) narrower_updates: Option<super::reach::NarrowerUpdates>,
 }
@@ -75,8 +73,7 @@ impl OptionRules {
         self.presets.push((option, preset));
     }
 
-    /// Declares values that get a warning. The warning names an option, and appears only if the scenario sets that option,
-    /// or if a later schema has a better default for it.
+    /// Declares values that get a warning. The warning names an option, and appears only if the scenario sets that option.
     pub fn add_caution(&mut self, caution: Caution) {
         self.cautions.push(caution);
     }

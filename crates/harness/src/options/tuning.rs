@@ -1,17 +1,17 @@
 //! The options that a report names when they make a run slow or costly.
 
 use super::OptionRules;
-use crate::retransmission::ADAPTIVE_RESEND;
-use crate::retransmission::reordering::TOLERATE_REORDERING;
 
-/// How an option affects the cost of a run. The first three are durations that must exceed a round trip, and the fourth is a number.
-/// The others are cures: a report proposes their default in the latest schema, or `true`, if the run has another value and shows the
-/// symptom.
+/// How an option affects the cost of a run. The first four are durations that must exceed a round trip, and the fifth is a number.
+/// The others are flags that cure: a report proposes `true` if the run has `false` and shows the symptom.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Tuning {
-    /// After this time without an answer, a node sends a message again.
+    /// After this time without an answer, a node sends a message again. If a scenario omits the option, its default rises with
+    /// the network's round trip.
     ResendInterval,
+    /// A period or a timeout with a job of its own, such as a heartbeat, which also paces repeats.
+    Period,
     /// After this time without an answer, a node gives up, aborts or suspects its peer.
     Timeout,
     /// A bound of the time after which a node starts an election.
@@ -37,13 +37,10 @@ impl OptionRules {
             self.tunings.push((option, tuning));
         }
     }
-}
 
-/// Does nothing for a flag of the protocol's own.
-pub(super) fn declare_shared_cure(rules: &mut OptionRules, flag: &str) {
-    let cures = [(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend), (TOLERATE_REORDERING.name, Tuning::Patience)];
-    if let Some((name, cure)) = cures.into_iter().find(|(name, _)| *name == flag) {
-        rules.tunes(name, cure);
+    /// Whether the option's default rises with the network's round trip.
+    pub fn follows_round_trip(&self, option: &str) -> bool {
+        self.tunings.contains(&(option, Tuning::ResendInterval))
     }
 }
 

@@ -7,7 +7,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{MILLISECOND, SECOND, format_duration};
 use quorate_engine::{Nanos, NodeId};
 
-/// The limit before any measurement. `least` is the protocol's configured interval.
+/// The limit of a backoff before any measurement. `least` is the protocol's configured interval.
 fn unmeasured_limit(least: Nanos) -> Nanos {
     least.saturating_mul(10).min(SECOND).max(least)
 }
@@ -22,20 +22,22 @@ pub(super) struct ResendLimit<K> {
     after_repeats: Nanos,
     /// The time of the latest answer, as far as the earlier ones make that plausible for the link.
     pace: Option<Nanos>,
+    /// Until a measurement, the other requests may wait for the outcome of a repeat.
+    has_repeated: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Request {
     sent_at: Nanos,
     repeated_at: Option<Nanos>,
-    /// The node's timeout and the pace at the time `sent_at`.
+    /// The longest answer that the node found plausible, and the pace, at the time `sent_at`.
     timeout: Nanos,
     pace: Nanos,
 }
 
 impl<K: Ord + Copy> ResendLimit<K> {
     pub(super) fn new() -> ResendLimit<K> {
-        ResendLimit { open: ChunkMap::new(), smoothed: None, after_repeats: 0, pace: None }
+        ResendLimit { open: ChunkMap::new(), smoothed: None, after_repeats: 0, pace: None, has_repeated: false }
     }
 
     pub(super) fn sent(&mut self, key: K, now: Nanos, timeout: Nanos) {
@@ -43,6 +45,7 @@ impl<K: Ord + Copy> ResendLimit<K> {
     }
 
     pub(super) fn repeated(&mut self, key: K, now: Nanos) {
+        self.has_repeated = true;
         self.open.get_mut(&key).into_iter().for_each(|request| request.repeated_at = Some(now));
     }
 
@@ -90,9 +93,10 @@ impl<K: Ord + Copy> ResendLimit<K> {
 
     fn longest_wait(&self, is_repeated: bool, least: Nanos) -> Nanos {
         let measured = self.smoothed.map(|(mean, deviation)| mean + (4 * deviation).max(mean / 2));
+        let first_wait = if self.has_repeated { unmeasured_limit(least) } else { least };
         let wait = match is_repeated {
             true => measured.map_or(unmeasured_limit(least), |timeout| 2 * timeout),
-            false => measured.unwrap_or(unmeasured_limit(least)).max(self.after_repeats),
+            false => measured.unwrap_or(first_wait).max(self.after_repeats),
         };
         wait.min(self.pace.unwrap_or(0).saturating_mul(4).max(SECOND)).max(least)
     }
@@ -198,7 +202,7 @@ mod tests {
     fn limits_after(answers: &[(u64, bool)]) -> [u64; 2] {
         let mut limit = ResendLimit::new();
         for (elapsed_ms, is_repeated) in answers {
-            limit.sent(0, 0, limit.longest_wait(false, LEAST));
+            limit.sent(0, 0, limit.longest_wait(limit.smoothed.is_none(), LEAST));
             if *is_repeated {
                 limit.repeated(0, 0);
             }
@@ -209,7 +213,7 @@ mod tests {
 
     #[test]
     fn the_limit_follows_the_answers() {
-        assert_eq!(limits_after(&[]), [100, 100]);
+        assert_eq!(limits_after(&[]), [10, 100]);
         assert_eq!(limits_after(&[(1, false)]), [10, 10]);
         assert_eq!(limits_after(&[(20, false)]), [60, 120]);
         assert_eq!(limits_after(&[(20, false); 50]), [30, 60]);
@@ -222,11 +226,11 @@ mod tests {
     fn a_request_must_be_repeated_at_its_limit() {
         let mut limit = ResendLimit::new();
         limit.sent(7, 0, 100 * MS);
-        assert_eq!(limit.check_patience(None, 7, 99 * MS, LEAST), Ok(()));
+        assert_eq!(limit.check_patience(None, 7, 9 * MS, LEAST), Ok(()));
         let error =
-            "has not repeated a request after 100ms without an answer from n2, but without a measurement the limit is 100ms";
-        assert_eq!(limit.check_patience(Some(NodeId(2)), 7, 100 * MS, LEAST), Err(error.to_string()));
-        assert!(limit.check_timeout(None, 100 * MS, LEAST).is_ok() && limit.check_timeout(None, 101 * MS, LEAST).is_err());
+            "has not repeated a request after 10ms without an answer from n2, but without a measurement the limit is 10ms";
+        assert_eq!(limit.check_patience(Some(NodeId(2)), 7, 10 * MS, LEAST), Err(error.to_string()));
+        assert!(limit.check_timeout(None, 10 * MS, LEAST).is_ok() && limit.check_timeout(None, 11 * MS, LEAST).is_err());
     }
 
     #[test]

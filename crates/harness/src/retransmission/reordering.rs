@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 
 pub const TOLERATE_REORDERING: Field = Field::flag(
     "tolerate-reordering",
-    false,
+    true,
     "Whether a node that sees a gap waits for the overtaken messages before it reports them as lost. The wait grows to twice the \
      observed reordering, and shrinks with each loss.",
 );

@@ -10,9 +10,10 @@ use quorate_engine::{Actor, Context, Nanos, NodeId};
 /// The option with which the built-in protocols switch their [`Resends`] on.
 pub const ADAPTIVE_RESEND: Field = Field::flag(
     "adaptive-resend",
-    false,
+    true,
     "Whether a node measures round trips, and repeats a message only when its answer is overdue (RFC 6298). The configured \
-     interval remains the shortest wait. Until the first measurement, a node waits for ten intervals or 1s, whichever is less.",
+     interval remains the shortest wait. Until the first measurement, it is also the first wait, which doubles \
+     with each repeat up to ten intervals or 1s.",
 );
 
 /// A node's unanswered requests, each named by its receiver and a key. The protocol keeps its own timer, and asks
@@ -46,6 +47,8 @@ pub struct Resends<K> {
 struct Peer<K> {
     round_trip: RoundTrip,
     open: ChunkMap<K, OpenRequest>,
+    /// A request that has been repeated. It may be closed by now.
+    probe: Option<K>,
     /// `None` unless the run judges `no-late-retries`.
     limit: Option<Box<ResendLimit<K>>>,
 }
@@ -60,12 +63,19 @@ impl<K> Default for Resends<K> {
 impl<K: Ord + Copy> Peer<K> {
     fn request(&mut self, key: K, now: Nanos, least: Nanos) -> &mut OpenRequest {
         if let Some(limit) = &mut self.limit {
-            limit.sent(key, now, self.round_trip.timeout(least));
+            limit.sent(key, now, self.round_trip.plausible_time(least));
         }
         self.open.entry(key).or_insert(self.round_trip.open(now, least))
     }
 
+    fn is_probing(&self) -> bool {
+        self.probe.is_some_and(|probe| self.open.contains_key(&probe))
+    }
+
     fn repeat(&mut self, key: K, now: Nanos, least: Nanos) {
+        if !self.is_probing() {
+            self.probe = Some(key);
+        }
         self.request(key, now, least).note_repeat(now, least);
         self.limit.iter_mut().for_each(|limit| limit.repeated(key, now));
     }
@@ -96,7 +106,7 @@ impl<K: Ord + Copy> Resends<K> {
 
     fn peer_if_enabled<A: Actor>(&mut self, ctx: &Context<'_, A>, peer: NodeId) -> Option<&mut Peer<K>> {
         let new_limit = || judges_waits(ctx).then(|| Box::new(ResendLimit::new()));
-        let new = || Peer { round_trip: RoundTrip::default(), open: ChunkMap::new(), limit: new_limit() };
+        let new = || Peer { round_trip: RoundTrip::default(), open: ChunkMap::new(), probe: None, limit: new_limit() };
         self.is_enabled(ctx).then(|| self.peers.get_or_insert_default().entry(peer).or_insert_with(new))
     }
 
@@ -124,7 +134,8 @@ impl<K: Ord + Copy> Resends<K> {
         let receiver = other_node(ctx, peer);
         let Some(peer) = self.peer_if_enabled(ctx, peer) else { return true };
         let now = ctx.monotonic_clock();
-        let is_due = peer.open.get(&key).is_none_or(|request| peer.round_trip.is_overdue(*request, now, least));
+        let is_due =
+            peer.open.get(&key).is_none_or(|request| peer.round_trip.is_overdue(*request, now, least, peer.is_probing()));
         if let Some(limit) = &peer.limit {
             judge_wait(ctx, if is_due { Ok(()) } else { limit.check_patience(receiver, key, now, least) });
         }
@@ -143,7 +154,14 @@ impl<K: Ord + Copy> Resends<K> {
         true
     }
 
-    /// How long to wait for an answer of `peer`.
+    /// How long an answer of `peer` may take. Before the first measurement, that is longer than [`Resends::timeout`], so it suits
+    /// decisions that cost more than a repeat.
+    pub fn patience<A: Actor>(&self, ctx: &Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
+        let round_trip = self.peers.as_ref().and_then(|peers| peers.get(&peer)).map(|peer| peer.round_trip);
+        if self.is_enabled(ctx) { round_trip.unwrap_or_default().plausible_time(least) } else { least }
+    }
+
+    /// How long to wait for an answer of `peer` before a repeat.
     pub fn timeout<A: Actor>(&self, ctx: &mut Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
         if !self.is_enabled(ctx) {
             return least;

@@ -1,8 +1,12 @@
 //! The retransmission timeout for one peer (RFC 6298; Karn and Partridge, "Improving Round-Trip Time Estimates in Reliable
 //! Transport Protocols", 1987).
 //!
+//! Before the first measurement, a request waits for the configured interval, and twice as long after each repeat. As in TCP, only
+//! one request does so at a time, because a busy peer would otherwise get copies of its whole queue. The others follow if the
+//! peer answers that one and then falls silent, or when no answer can be so late.
+//!
 //! Unlike TCP, the timeout does not keep doubling while the peer is silent, because a healed partition would then go unnoticed
-//! for as long as it had lasted. It doubles when a repeated request is answered: only then may the timeout have been too short.
+//! for as long as it had lasted. It grows when a repeated request is answered: only then may it have been too short.
 //!
 //! In all functions, `least` is the protocol's configured interval. No timeout is shorter.
 
@@ -12,7 +16,8 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 /// RFC 6298, §2.5.
 const TIMEOUT_MAX: Nanos = 60 * SECOND;
 
-/// The timeout before the first measurement: the second of RFC 6298, §2.1, or less if `least` suggests a fast network.
+/// How long an answer may take on a link without a measurement: the second of RFC 6298, §2.1, or less if `least` suggests a fast
+/// network.
 pub(super) fn initial_timeout(least: Nanos) -> Nanos {
     least.saturating_mul(10).min(SECOND).max(least)
 }
@@ -26,6 +31,8 @@ pub(super) struct RoundTrip {
     fastest: Option<Nanos>,
     /// How long the latest request took.
     latest: Nanos,
+    /// When that request was answered.
+    answered_at: Option<Nanos>,
 }
 
 /// SRTT and RTTVAR.
@@ -48,6 +55,8 @@ pub(super) struct OpenRequest {
     first_sent_at: Nanos,
     /// The timeout at the time of the first transmission.
     first_timeout: Nanos,
+    /// [`RoundTrip::plausible_time`] at that time.
+    plausible_time: Nanos,
     /// [`RoundTrip::fastest`] at that time, or 0.
     fastest: Nanos,
     pub(super) repeated_at: Option<Nanos>,
@@ -73,7 +82,16 @@ impl OpenRequest {
 impl RoundTrip {
     /// How long a request waits before its first repeat.
     pub(super) fn timeout(self, least: Nanos) -> Nanos {
-        self.estimate.map_or(initial_timeout(least), Estimate::timeout).max(self.backed_off).min(self.ceiling()).max(least)
+        self.estimate_or(least, least)
+    }
+
+    /// How long an answer may take without suggesting an outage. It equals the timeout once the link has been measured.
+    pub(super) fn plausible_time(self, least: Nanos) -> Nanos {
+        self.estimate_or(initial_timeout(least), least)
+    }
+
+    fn estimate_or(self, unmeasured: Nanos, least: Nanos) -> Nanos {
+        self.estimate.map_or(unmeasured, Estimate::timeout).max(self.backed_off).min(self.ceiling()).max(least)
     }
 
     /// An answer may be late because it had to wait for the repeat of another message, so long timeouts would breed longer ones.
@@ -86,35 +104,44 @@ impl RoundTrip {
         OpenRequest {
             first_sent_at: now,
             first_timeout: self.timeout(least),
+            plausible_time: self.plausible_time(least),
             fastest: self.fastest.unwrap_or(0),
             repeated_at: None,
             stretched_wait: 0,
         }
     }
 
-    pub(super) fn is_overdue(self, request: OpenRequest, now: Nanos, least: Nanos) -> bool {
+    /// `is_probing` says whether the repeat of any request still awaits its answer.
+    pub(super) fn is_overdue(self, request: OpenRequest, now: Nanos, least: Nanos, is_probing: bool) -> bool {
         let Some(repeated_at) = request.repeated_at else {
-            return now.saturating_sub(request.first_sent_at) >= self.timeout(least);
+            let is_silent = self.answered_at.is_none_or(|at| now.saturating_sub(at) >= least);
+            let is_overtaken = self.answered_at.is_some_and(|at| at > request.first_sent_at);
+            let seems_lost = is_silent && (is_overtaken || !is_probing);
+            let wait = if seems_lost { self.timeout(least) } else { self.plausible_time(least) };
+            return now.saturating_sub(request.first_sent_at) >= wait;
         };
-        let wait = self.estimate.map_or(initial_timeout(least), |estimate| 2 * estimate.timeout());
+        // A wait that equals the sum of the earlier ones plus the first is twice the last.
+        let doubled = repeated_at.saturating_sub(request.first_sent_at).saturating_add(request.first_timeout);
+        let wait = self.estimate.map_or(doubled.min(initial_timeout(least)), |estimate| 2 * estimate.timeout());
         now.saturating_sub(repeated_at) >= wait.min(self.ceiling()).max(least)
     }
 
     /// Learns from a sign that the request has arrived, which bounds the round trip.
     pub(super) fn note_receipt(&mut self, request: OpenRequest, now: Nanos) {
         let elapsed = now.saturating_sub(request.first_sent_at).max(MILLISECOND);
-        self.fastest = Some(elapsed.min(self.fastest.unwrap_or(request.first_timeout)));
+        self.fastest = Some(elapsed.min(self.fastest.unwrap_or(request.plausible_time)));
     }
 
     /// Learns from the answer to a request.
     pub(super) fn close(&mut self, request: OpenRequest, now: Nanos) {
         let elapsed = now.saturating_sub(request.first_sent_at);
         // A pause of this node or a partition can make `elapsed` arbitrarily long, and says nothing about the link.
-        let limit = request.first_timeout.saturating_mul(2).min(TIMEOUT_MAX);
+        let limit = request.plausible_time.saturating_mul(2).min(TIMEOUT_MAX);
         let allowed = self.fastest.map_or(limit / 2, |fastest| fastest.max(request.fastest.saturating_mul(2)));
         let allowed = if self.suggests_loss(request, now) { self.fastest_after_loss() } else { allowed };
         self.fastest = Some(elapsed.min(allowed).max(MILLISECOND));
         self.latest = elapsed;
+        self.answered_at = Some(now);
         if request.repeated_at.is_some() {
             // Karn's rule: the answer may belong to any copy, so `elapsed` is only an upper bound on the round trip.
             self.backed_off = self.backed_off.max(elapsed.saturating_add(elapsed / 8).min(limit));
@@ -127,7 +154,7 @@ impl RoundTrip {
     /// previous request has taken as long.
     fn suggests_loss(self, request: OpenRequest, now: Nanos) -> bool {
         let elapsed = now.saturating_sub(request.first_sent_at);
-        let is_prompt = request.repeated_at.is_some_and(|at| now.saturating_sub(at) < request.first_timeout.min(SECOND) / 8);
+        let is_prompt = request.repeated_at.is_some_and(|at| now.saturating_sub(at) < request.plausible_time.min(SECOND) / 8);
         is_prompt && elapsed.abs_diff(self.latest) > elapsed / 16
     }
 
@@ -157,10 +184,12 @@ mod tests {
 
     /// Runs a request that is answered after `answer_ms`, with a tick every 100 ms. Returns the times of its repeats, in ms.
     fn repeats(link: &mut RoundTrip, answer_ms: u64) -> Vec<u64> {
+        // Each request starts at time 0, long after the previous answer.
+        link.answered_at = None;
         let mut request = link.open(0, LEAST);
         let mut repeats = Vec::new();
         for now_ms in (100..answer_ms).step_by(100) {
-            if link.is_overdue(request, now_ms * MILLISECOND, LEAST) {
+            if link.is_overdue(request, now_ms * MILLISECOND, LEAST, false) {
                 request.repeated_at = Some(now_ms * MILLISECOND);
                 repeats.push(now_ms);
             }
@@ -171,15 +200,53 @@ mod tests {
 
     fn measured(round_trip_ms: u64) -> RoundTrip {
         let mut link = RoundTrip::default();
-        repeats(&mut link, round_trip_ms);
+        link.close(link.open(0, LEAST), round_trip_ms * MILLISECOND);
         link
+    }
+
+    #[test]
+    fn the_first_repeat_follows_the_interval_and_later_ones_back_off() {
+        let mut link = RoundTrip::default();
+        assert_eq!(repeats(&mut link, 4_000), [100, 300, 700, 1_500, 2_500, 3_500]);
+    }
+
+    #[test]
+    fn other_requests_wait_until_the_peer_has_answered_the_first_and_fallen_silent() {
+        let mut link = RoundTrip::default();
+        let [mut first, second] = [link.open(0, LEAST); 2];
+        let due_ms = |link: RoundTrip, from_ms| (from_ms..).find(|ms| link.is_overdue(second, ms * MILLISECOND, LEAST, true));
+        first.note_repeat(LEAST, LEAST);
+        assert_eq!(due_ms(link, 100), Some(1_000));
+        link.close(first, 102 * MILLISECOND);
+        assert_eq!(due_ms(link, 102), Some(202));
+    }
+
+    /// The rule that `no-early-retries` cannot judge, because it does not see which answers a node has counted.
+    #[test]
+    fn no_repeat_comes_sooner_than_the_fastest_answer_so_far() {
+        let times_ms = [2, 90, 250, 600, 999, 5_000];
+        for answers_ms in times_ms.iter().flat_map(|a| times_ms.iter().flat_map(move |b| times_ms.map(|c| [*a, *b, c]))) {
+            let (mut link, mut fastest_ms) = (RoundTrip::default(), 1_000);
+            for answer_ms in answers_ms {
+                repeats(&mut link, answer_ms);
+                fastest_ms = answer_ms.min(fastest_ms);
+                let copies_ms = [vec![0], repeats(&mut link.clone(), 5_000)].concat();
+                assert!(copies_ms.windows(2).all(|pair| pair[1] - pair[0] >= fastest_ms), "{answers_ms:?}: {copies_ms:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn one_answer_stops_the_repeats_on_a_link_that_is_slower_than_the_interval() {
+        let mut link = RoundTrip::default();
+        assert_eq!([600; 2].map(|answer_ms| repeats(&mut link, answer_ms).len()), [2, 0]);
     }
 
     #[test]
     fn timeouts_follow_rfc_6298() {
         let mut link = RoundTrip::default();
         let timeouts_ms = [400, 800, 450].map(|sample_ms| {
-            assert!(repeats(&mut link, sample_ms).is_empty());
+            link.close(link.open(0, LEAST), sample_ms * MILLISECOND);
             link.timeout(LEAST) / MILLISECOND
         });
         assert_eq!(timeouts_ms, [400 + 4 * 200, 450 + 4 * 250, 450 + 750]);
@@ -216,7 +283,8 @@ mod tests {
     fn losses_before_the_first_measurement_do_not_make_a_fast_link_look_slow() {
         let mut link = RoundTrip::default();
         for lost_copies in [1, 3, 2, 5, 1] {
-            assert_eq!(repeats(&mut link, 1_000 * lost_copies + 2).len() as u64, lost_copies);
+            let last_copy_ms = repeats(&mut link.clone(), 10_000)[lost_copies + 2];
+            repeats(&mut link, last_copy_ms + 2);
             assert_eq!(link.timeout(LEAST), 1_000 * MILLISECOND);
         }
     }

@@ -87,7 +87,8 @@ impl Rounds {
 impl Node {
     /// Whether anything could end a loop of the running thread.
     pub(super) fn can_end_spins(&self) -> bool {
-        self.threads.len() > 1 || self.devices.is_some() || self.tasks.values().any(|task| !task.timers.is_empty())
+        let has_network = self.devices.as_ref().is_some_and(|devices| devices.has_network);
+        self.threads.len() > 1 || has_network || self.tasks.values().any(|task| !task.timers.is_empty())
     }
 
     pub(super) fn look_for_spin(&mut self, thread: usize, turn: &Turn, interruption: Interruption) -> io::Result<Look> {

@@ -27,7 +27,16 @@ fn start(client: &str, server: Option<&str>, outside: &Path) -> Driver {
     client.arguments.push(outside.into());
     let server = server.map(|name| Launch { environment: vec![("TEST_PROGRAM".into(), name.into())], seed: 2, ..client.clone() });
     let (hosts, path) = (vec![("n0".to_string(), Ipv4Addr::new(10, 0, 0, 1))], folder.path().to_path_buf());
-    let machine = MachineLaunch { hosts, index: 0, folder: path, seed: 3, client: Some(client), server, restart_after: None };
+    let machine = MachineLaunch {
+        has_network: true,
+        hosts,
+        index: 0,
+        folder: path,
+        seed: 3,
+        client: Some(client),
+        server,
+        restart_after: None,
+    };
     let mut driver = Driver::new(quorate_host::start_machine(&machine, &Default::default()).unwrap(), folder);
     driver.is_machine = true;
     driver

@@ -167,6 +167,6 @@ fn counterexample(schedule: &Plan, property: &'static str, timetable: &Timetable
     let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics)?;
     let failure = run.explained_failures().into_iter().find(|(name, _)| name == property);
     let (_, evidence) = failure.ok_or_else(|| RunFailure::new("", format!("{property} held when the path was run")))?;
-    plan.schedule.digest = Some(run.outcome.digest);
+    plan.schedule.record(run.outcome.digest);
     Ok(Counterexample { plan, property, evidence, steps: timetable.steps, needs_continuation: false, blocking: None })
 }

@@ -175,7 +175,7 @@ pub(super) fn for_path(searched: &Plan, timetable: &Timetable, continuation: Con
     }
     plan.populations =
         searched.populations.iter().zip(generated).map(|(entry, sent)| with_listed_operations(&plan, entry, sent)).collect();
-    plan.schedule = Schedule { digest: None, script: Arc::new(timetable.script.clone()) };
+    plan.schedule = Schedule::of_script(timetable.script.clone());
     plan.settings.late_timers = timetable.late_timers.clone();
     plan
 }

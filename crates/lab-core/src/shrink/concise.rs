@@ -24,7 +24,10 @@ pub(super) fn to_toml<T: PartialEq>(scenario: &mut Value, meaning: impl Fn(&Valu
 /// Tries to remove each key below `path`.
 fn remove_defaults(scenario: &mut Value, path: &mut Vec<Step>, is_equivalent: &dyn Fn(&Value) -> bool) {
     let steps: Vec<Step> = match document::get(scenario, path) {
-        Some(Value::Object(table)) => table.keys().cloned().map(Step::Key).collect(),
+        // A stored scenario states its schema.
+        Some(Value::Object(table)) => {
+            table.keys().filter(|key| !path.is_empty() || *key != "schema").cloned().map(Step::Key).collect()
+        }
         Some(Value::Array(items)) if scenario.to_string().len() <= BYTES_MAX => (0..items.len()).map(Step::Index).collect(),
         _ => return,
     };

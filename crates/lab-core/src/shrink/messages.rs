@@ -65,7 +65,7 @@ impl Shrinker<'_> {
                 plan.network = quiet_network(&plan.network);
                 plan.regions.clear();
                 plan.faults.retain(|entry| !is_degradation(&entry.action));
-                plan.schedule = Schedule { digest: None, script: Arc::new(Script { messages, ..Script::default() }) };
+                plan.schedule = Schedule::of_script(Script { messages, ..Script::default() });
             })
         })
     }

@@ -37,7 +37,7 @@ impl Observation {
             probe_interval: run.has_probes().then_some(options.probe_interval),
             leader_interval: options.leader_interval,
             omits_overlapped: arrivals.as_ref().is_some_and(|arrivals| arrivals.omits_overlapped),
-            sees_forced_writes: options.has_machines,
+            sees_forced_writes: options.has_disks(),
         };
         let (propagation, catch_up) = arrivals.map(|arrivals| (arrivals.propagation, arrivals.catch_up)).unwrap_or_default();
         Observation { convergence, resolution, propagation, catch_up, view }

@@ -33,7 +33,7 @@ pub(crate) struct Remains {
 pub(super) fn crash(shared: &Shared, state: &mut State, node: NodeId) -> io::Result<()> {
     let Some(life) = state.lives[node.index()].take() else { return Ok(()) };
     let remains = state.remains.entry(node).or_default();
-    remains.has_power = shared.options.has_machines
+    remains.has_power = shared.options.has_disks()
         && shared.options.disks.crash_kills.unwrap_or_else(|| !state.foresight.ends_torn((node, remains.restarts)));
     if remains.has_power {
         state.losses.insert(node, "was only killed, so it still has its unsynced changes".to_string());
@@ -82,7 +82,7 @@ impl Handler<'_, '_> {
         }
         // Flipped bits may have cost all records. A machine goes on appending records after a wipe.
         let is_erased = !has_records && (restarts == 0 || !foresight.has_corruptions())
-            || self.shared.options.has_machines && self.ctx.disk_is_new();
+            || self.shared.options.has_disks() && self.ctx.disk_is_new();
         if self.shared.has_wipes && is_erased {
             if restarts > 0 {
                 self.erase_disk()?;

@@ -89,6 +89,7 @@ impl Shared {
         let (setup, folder) = (&self.options.duties[node.index()].steps.setup, launch.folder.clone());
         let failed = |error: io::Error| machine_error(node, &error);
         let machine = MachineLaunch {
+            has_network: true,
             hosts: self.hosts(),
             index: node.index(),
             folder: folder.clone(),

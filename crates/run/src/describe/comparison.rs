@@ -2,7 +2,7 @@
 
 use super::starter::{load, try_out};
 use super::template::{Base, Template};
-use quorate_harness::options::schemas::Schema;
+use quorate_scenario::plan::SCENARIO_SCHEMA;
 use quorate_scenario::resolved::layout::{format_inline, format_text};
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ pub fn comparison_with_original(template: &Template<'_>, examples: &[&[u8]]) -> 
     let mut bases = [Base::crash(has_leader)].into_iter().chain(Base::candidates(protocol, examples));
     let base = bases.find(|base| load(template, base).is_some_and(|plan| try_out(&plan, base).is_some()))?;
     let options = format_inline(&Value::Object(base.options));
-    let head = format!("schema = {}\nname = {}\n{}", Schema::LATEST.number(), format_text(name), base.head);
+    let head = format!("schema = {}\nname = {}\n{}", SCENARIO_SCHEMA, format_text(name), base.head);
     let cases = format!("original.protocol.{} = {options}\nmine.protocol.{name} = {options}", protocol.name);
     Some(format!("{head}\n# For a fair comparison, give both the same options.\n[cases]\n{cases}\n\n{}", base.world))
 }

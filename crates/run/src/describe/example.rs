@@ -70,7 +70,7 @@ fn is_valid(registry: &Registry, text: &str) -> bool {
     // Disk faults require a protocol that writes to disk.
     let Some(protocol) = registry.iter().find(|protocol| protocol.records).or(registry.iter().next()) else { return false };
     let scenario = format!(
-        "schema = 1\nname = \"example\"\nduration = \"60s\"\nnodes = {NODE_COUNT}\n\n[protocol.{}]\n\n\
+        "name = \"example\"\nduration = \"60s\"\nnodes = {NODE_COUNT}\n\n[protocol.{}]\n\n\
          [regions]\nhere = \"0..10\"\n\n[hosts]\nservice = \"1us\"\n\n[disks]\nsync = \"1us\"\n\n{text}",
         protocol.name
     );

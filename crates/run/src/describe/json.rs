@@ -1,21 +1,15 @@
 //! Serializes the help topics of `quorate describe` as JSON, for use by other programs.
 
-use super::defaults::rules_of_topic;
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
 use super::keys;
 use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
 use quorate_check::checks::CHECKS;
-use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Field, OptionRules, OptionType};
+use quorate_harness::options::{Field, OptionType};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::Key;
-use quorate_scenario::text::schema::improved::improved_default;
 use serde_json::{Value, json};
-
-/// Present only where it differs from `default`.
-const IMPROVED_DEFAULT: &str = "default_in_schema_2";
 
 impl Topic {
     /// Returns the topic's name, summary and kind, followed by the fields specific to that kind.
@@ -55,7 +49,7 @@ impl Topic {
             }
             Topic::Key(entry) => key_json(&entry.path, entry.key),
             Topic::Option(field, protocols) => {
-                let mut option = option_json(field, rules_of_topic(registry, protocols));
+                let mut option = option_json(field);
                 option["protocols"] = json!(protocols);
                 option
             }
@@ -63,21 +57,17 @@ impl Topic {
     }
 }
 
-fn option_json(field: &Field, rules: Option<&OptionRules>) -> Value {
+fn option_json(field: &Field) -> Value {
     let choices = field.choices();
     let unit = if matches!(field.kind, OptionType::Duration { .. } | OptionType::Distribution { .. }) { "s" } else { "" };
-    let mut option = json!({
+    json!({
         "name": field.name,
         "summary": field.doc,
         "takes": option_takes(field),
         "unit": unit,
         "default": super::option_text(&field.default_value()),
         "choices": choices.iter().map(|choice| json!({ "name": choice.name, "summary": choice.doc })).collect::<Vec<_>>(),
-    });
-    if let Some(default) = rules.and_then(|rules| Schema::LATEST.improved_default(rules, field.name)) {
-        option[IMPROVED_DEFAULT] = super::option_text(default).into();
-    }
-    option
+    })
 }
 
 fn protocol_json(protocol: &Protocol) -> Value {
@@ -87,7 +77,7 @@ fn protocol_json(protocol: &Protocol) -> Value {
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
     let rules = &protocol.build_rules();
     let option = |field: &Field| {
-        let mut option = option_json(field, Some(rules));
+        let mut option = option_json(field);
         option["needs"] = json!(rules.condition(field.name).map(ToString::to_string));
         option
     };
@@ -130,11 +120,7 @@ fn key_tree_json(name: &str, key: &Key, ancestors: &mut Vec<Vec<&'static str>>) 
         child_keys(key).iter().map(|key| key_tree_json(key.name, key, ancestors)).collect()
     };
     ancestors.pop();
-    let mut entry = json!({ "name": name, "summary": meaning, "takes": key.takes.text, "required": key.required, "default": default, "keys": keys });
-    if let Some(default) = improved_default(key, Schema::LATEST) {
-        entry[IMPROVED_DEFAULT] = default.into();
-    }
-    entry
+    json!({ "name": name, "summary": meaning, "takes": key.takes.text, "required": key.required, "default": default, "keys": keys })
 }
 
 fn with_twin(metric: &MetricInfo, mut details: Value) -> Value {

@@ -1,7 +1,7 @@
 //! Generates a JSON Schema (draft 2020-12) for each file format from the key declarations and the protocol registry, for
 //! completion and validation in editors. The schema rejects unknown keys, but is more lenient about values than the parser.
 
-use super::defaults::{key_schema_note, option_schema_note};
+use super::defaults::default_note;
 use super::keys::table_identity;
 use super::option::option_default;
 use super::shared_schemas::share_repeated;
@@ -178,7 +178,7 @@ impl<'r> TableIndex<'r> {
 
     /// Returns the schema of a key's value, annotated with the key's description and default.
     fn key_schema(&self, key: &'static Key) -> Value {
-        let mut schema = json!({ "description": format!("{}{}", key.doc, key_schema_note(key)) });
+        let mut schema = json!({ "description": key.doc });
         if let Some(default) = meaning_and_default(key).1.and_then(|default| serde_json::from_str::<Value>(default).ok()) {
             schema["default"] = default;
         }
@@ -345,7 +345,7 @@ fn options_schema(fields: &[Field], rules: &OptionRules, description: &str) -> V
 
 /// Returns the schema of a protocol option: a single value, or an `any` list from which each seed draws a value.
 fn option_schema(field: &Field, rules: &OptionRules) -> Value {
-    let note = option_schema_note(rules, field.name);
+    let note = default_note(rules, field.name);
     let default = quorate_scenario::resolved::option_json(&field.default_value());
     let mut schema = json!({
         "description": format!("{} Takes {}. Default: {}.{note}", field.doc, option_takes(field), option_default(field)),

@@ -6,7 +6,6 @@ use crate::run::headlines::HeadlineRun;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{SECOND, format_duration};
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, Tuning, table_keys};
 use quorate_scenario::expect::VerdictStatus;
@@ -14,8 +13,8 @@ use quorate_scenario::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_MAX,
 };
 use quorate_scenario::plan::Plan;
-use quorate_scenario::resolved::layout::{format_inline, format_pair, format_tables, format_text};
-use quorate_scenario::resolved::option_json;
+use quorate_scenario::plan::SCENARIO_SCHEMA;
+use quorate_scenario::resolved::layout::{format_pair, format_tables, format_text};
 use quorate_scenario::scenario::{parse_with, warnings};
 use quorate_scenario::text::{Errors, Files, Source};
 use serde_json::Value;
@@ -106,14 +105,14 @@ fn bound_text(measure: &str, worst: f64) -> String {
 fn render(template: &Template<'_>, base: &Base, option_count: usize, bounds: &str) -> String {
     let Template { name, protocol, schema, .. } = template;
     let mut text = schema.map(|schema| format!("#:schema {schema}\n")).unwrap_or_default();
-    text += &format!("schema = {}\nname = {}\n{}", Schema::LATEST.number(), format_text(name), base.head);
+    text += &format!("schema = {}\nname = {}\n{}", SCENARIO_SCHEMA, format_text(name), base.head);
     text += &format!("\n[protocol.{0}]  # see quorate describe {0}\n", protocol.name);
     let own_fields = || protocol.options.iter().filter(|field| field.table_key().is_none());
     let set: Vec<String> =
         own_fields().filter_map(|field| Some(format_pair(field.name, base.options.get(field.name)?))).collect();
     let suggested = main_options(template).into_iter().filter(|field| !base.options.contains_key(field.name));
     text += &set.concat();
-    text.extend(suggested.take(option_count.saturating_sub(set.len())).map(|field| suggestion(template, field)));
+    text.extend(suggested.take(option_count.saturating_sub(set.len())).map(|field| suggestion(field)));
     for key in table_keys(protocol.options) {
         if let Some(Value::Object(tables)) = base.options.get(key) {
             text += &format_tables(&["protocol", protocol.name, key], tables);
@@ -133,9 +132,8 @@ fn main_options(template: &Template<'_>) -> Vec<&'static Field> {
 }
 
 /// An option with its default as a comment, and the first clause of its description.
-fn suggestion(template: &Template<'_>, field: &Field) -> String {
-    let rules = &template.protocol.build_rules();
-    let line = format!("# {} = {}", field.name, format_inline(&option_json(&Schema::LATEST.option_default(rules, field))));
+fn suggestion(field: &Field) -> String {
+    let line = format!("# {} = {}", field.name, super::option_default(field));
     let clause = [". ", "; ", ": "].iter().fold(field.doc, |text, end| text.split(end).next().unwrap_or(text));
     let clause = clause.trim_end_matches('.');
     if line.chars().count() + "  # ".len() + clause.chars().count() <= WIDTH {

@@ -2,17 +2,17 @@
 //! on one of the protocol's own scenarios, or else on a partition of five replicas. Trial runs select the base and the checks, so
 //! that the generated scenario passes.
 
+use super::defaults::default_note;
 use super::option_takes;
 use crate::run::{Verify, run_seed};
 use quorate_figure::wrap;
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::resolved::layout::{format_inline, format_pair, format_scenario, format_tables, format_text};
-use quorate_scenario::resolved::option_json;
+use quorate_scenario::plan::SCENARIO_SCHEMA;
+use quorate_scenario::resolved::layout::{format_pair, format_scenario, format_tables, format_text};
 use quorate_scenario::scenario::{parse_with, warnings};
 use quorate_scenario::text::{Errors, Files, Source, scenario_as_written};
 use serde_json::{Map, Value};
@@ -175,7 +175,7 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
          # Seeds:  quorate run {file_name}.toml --seeds 100\n\
          # Change: quorate run {file_name}.toml --set network.loss=0.1\n"
     );
-    let _ = write!(text, "schema = {}\nname = {quoted_name}\n{}", Schema::LATEST.number(), base.head);
+    let _ = write!(text, "schema = {}\nname = {quoted_name}\n{}", SCENARIO_SCHEMA, base.head);
     for variant in protocol.variants {
         text.push('\n');
         write_comment(&mut text, "", &format!("Deliberate mistake: {}; {} finds it.", variant.summary, variant.caught_by));
@@ -205,11 +205,11 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
 /// Formats an option with its documentation. Without a value, its default is commented out.
 fn format_option(field: &Field, rules: &OptionRules, value: Option<&Value>) -> String {
     let mut text = String::new();
-    write_comment(&mut text, "", &format!("{} Takes {}.", field.doc, option_takes(field)));
+    write_comment(&mut text, "", &format!("{} Takes {}.{}", field.doc, option_takes(field), default_note(rules, field.name)));
     for choice in field.choices() {
         write_comment(&mut text, "    ", &format!("\"{}\": {}", choice.name, choice.doc));
     }
-    let default = format_inline(&option_json(&Schema::LATEST.option_default(rules, field)));
+    let default = super::option_default(field);
     text + &value.map_or_else(|| format!("# {} = {default}\n", field.name), |value| format_pair(field.name, value))
 }
 

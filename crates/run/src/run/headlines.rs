@@ -306,7 +306,7 @@ impl RunReport<'_> {
                 return Some(format!("{name} exceeds {}, and the run ended first", format_seconds(waited)));
             }
             (Reading::Never(None), _) => "most updates had not reached all replicas when the run ended",
-            (_, COST_SYNCS) if !run.sees_forced_writes() => "a program's forced writes are seen only with machines = true",
+            (_, COST_SYNCS) if !run.sees_forced_writes() => "a program's forced writes are not seen in real time",
             (_, COST_MESSAGES | COST_BYTES | COST_SYNCS) if run.data.operations.has_updates => "no update succeeded",
             (_, COST_MESSAGES | COST_BYTES | COST_SYNCS) => "no operation succeeded",
             (_, IDLE_MESSAGES | IDLE_BYTES) => "no node ran",

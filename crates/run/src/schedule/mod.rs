@@ -19,7 +19,6 @@ use quorate_scenario::text::schedule::{format_draw, format_fate};
 use quorate_scenario::text::sends::mix_of_operations;
 use quorate_scenario::text::{Errors, Files, SOURCE_BYTES_MAX, Source};
 use serde_json::Value;
-use std::sync::Arc;
 
 /// Selects which random decisions a schedule makes explicit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,7 +103,8 @@ fn write_out_if(plan: &Plan, seed: u64, scope: ScheduleScope, fits: &dyn Fn(&Scr
     }
     explicit_plan.faults.extend(faults::to_entries(plan, seed, &outcome));
     if scope == ScheduleScope::Run {
-        explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
+        explicit_plan.schedule = Schedule::of_script(record.script);
+        explicit_plan.schedule.record(outcome.digest);
     }
     rebuild(&explicit_plan).map_err(|errors| {
         let length = explicit_plan.to_json().to_string().len();

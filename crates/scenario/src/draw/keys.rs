@@ -5,11 +5,9 @@ use super::values::{self, Dice};
 use crate::document;
 use crate::plan::Plan;
 use crate::resolved::{keys_json, option_json, topology_json};
-use crate::stored::schema_1;
 use crate::text::latency::random_duration_json;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, OptionType, OptionValue};
 use serde_json::{Map, Value, json};
 
@@ -64,8 +62,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
         if !matches!(field.kind, OptionType::Text { .. } | OptionType::Words { .. } | OptionType::Data { .. }) {
             // Named tables repeat their options many times.
             let rarity = if field.table_key().is_some() { 4 } else { 1 };
-            let is_known = plan.schema != Schema::One || schema_1::draws_option(plan.protocol.family, field.name);
-            let is_offered = rules.is_drawn(field.name) && is_known;
+            let is_offered = rules.is_drawn(field.name);
             keys.push(DrawableKey { rarity, ..key(plan.option_key(path), Kind::Option(path, field), is_offered) });
         }
     }

@@ -83,8 +83,7 @@ fn parse_draws(root: &SpannedValue<'_>, plan: &Plan) -> ParseResult<Option<Draws
 
 /// Whether the file has written this part of `draw` for a scenario that overrides have changed. It need not suit the new one.
 fn is_outdated(part: &SpannedValue<'_>, root: &SpannedValue<'_>) -> bool {
-    let changes_scenario =
-        |(key, value): (&str, SpannedValue<'_>)| (key == "schema" || !FIXED_KEYS.contains(&key)) && is_overridden(&value);
+    let changes_scenario = |(key, value): (&str, SpannedValue<'_>)| !FIXED_KEYS.contains(&key) && is_overridden(&value);
     !is_overridden(part) && root.entries().any(changes_scenario)
 }
 

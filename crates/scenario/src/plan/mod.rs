@@ -16,6 +16,7 @@ pub(crate) mod measures;
 mod memo;
 pub(crate) mod network;
 pub(crate) mod provisos;
+mod resend_interval;
 mod scope;
 mod shared_links;
 pub(crate) mod traces;
@@ -61,14 +62,14 @@ use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
 use quorate_harness::hosted::PROBE;
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, OptionValue, Values};
 use quorate_harness::registry::CheckInfo;
 use quorate_harness::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation};
+pub(crate) use resend_interval::{default_at_round_trip, request_round_trip, resend_intervals};
 use std::sync::Arc;
 
-/// The first version of the scenario format. A scenario may also have `schema = 2`, which selects other defaults.
-pub const SCHEMA: u32 = 1;
+/// The key `schema` of every scenario that quorate writes, and the meaning of a file without that key.
+pub const SCENARIO_SCHEMA: u32 = 2;
 
 /// Default number of seeds for continuous integration.
 pub const CI_SEEDS: u32 = 20;
@@ -156,7 +157,6 @@ pub struct Plan {
     pub drawn_bounds: Vec<Expectation>,
     pub data_files: DataFiles,
     pub shared_bandwidths: SharedBandwidths,
-    pub schema: Schema,
     /// The entries of `[inputs]`. They describe one file, so a plan is written without them.
     pub inputs: Vec<(String, String)>,
     /// `ci.points`, which is 0 unless the scenario is graded.
@@ -224,7 +224,22 @@ pub struct PopulationEntry {
 pub struct Schedule {
     /// The digest of the run that was recorded.
     pub digest: Option<Digest>,
+    /// The version of quorate that recorded the digest. Recordings before 0.1.8 lack it.
+    pub version: Option<String>,
     pub script: Arc<Script>,
+}
+
+impl Schedule {
+    /// A schedule whose run has not been recorded.
+    pub fn of_script(script: Script) -> Schedule {
+        Schedule { script: Arc::new(script), ..Schedule::default() }
+    }
+
+    /// Notes the digest of the run that this version makes of the schedule.
+    pub fn record(&mut self, digest: Digest) {
+        self.digest = Some(digest);
+        self.version = Some(env!("CARGO_PKG_VERSION").to_string());
+    }
 }
 
 /// Settings for continuous integration.
@@ -483,7 +498,8 @@ impl Plan {
 
     /// The value of an option that the scenario omits, presets aside.
     pub fn option_default(&self, field: &Field) -> OptionValue {
-        self.schema.option_default(self.protocol.rules(), field)
+        let round_trip = request_round_trip(&self.links, &self.hosts, &self.disks, &self.settings, self.nodes);
+        default_at_round_trip(field, &self.protocol, round_trip)
     }
 
     /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.

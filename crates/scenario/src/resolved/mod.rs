@@ -11,11 +11,11 @@ mod steering;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
+use crate::plan::SCENARIO_SCHEMA;
 use crate::plan::{Draws, OperationEntry, Plan};
 use crate::text::divisions::needs_lists;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
-use crate::text::schema::improved::{IMPROVED_KEYS, hide_old_defaults};
 use crate::text::schema::scenario::{ALERT, CI, CI_POINTS, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
 use crate::text::schema::{declared::Declared, section::Section, workload::WORKLOAD};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
@@ -126,10 +126,9 @@ impl Plan {
         let settings = &self.settings;
         let expect: Map<String, Value> =
             self.written_expectations().into_iter().map(|(name, text)| (name, text.into())).collect();
-        let schema = self.schema;
         let regions = self.regions.iter().map(|region| (region.name.as_str(), &region.nodes)).collect();
-        let mut scenario = JsonTable::default()
-            .with("schema", schema.number())
+        JsonTable::default()
+            .with("schema", SCENARIO_SCHEMA)
             .with("name", self.name.as_str())
             .with_some("branches", crate::text::format_branches(self.branches()))
             .with("duration", format_duration(self.duration))
@@ -164,9 +163,7 @@ impl Plan {
             .with("ci", ci_json(self))
             .with_section(&TOP_LEVEL, self)
             .with_section(&TOP_LEVEL.settings(), settings)
-            .into();
-        hide_old_defaults(&mut scenario, IMPROVED_KEYS, schema);
-        scenario
+            .into()
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 /// Returns `None` if the schedule is empty.
 pub(super) fn schedule_json(schedule: &Schedule, settings: &Settings, node_count: u32) -> Option<Value> {
-    let Schedule { digest, script } = schedule;
+    let Schedule { digest, version, script } = schedule;
     if digest.is_none() && script.is_empty() && settings.late_timers.is_empty() {
         return None;
     }
@@ -19,8 +19,10 @@ pub(super) fn schedule_json(schedule: &Schedule, settings: &Settings, node_count
             move || JsonTable::default().with("from", endpoint_json(from, node_count)).with("to", endpoint_json(to, node_count));
         outcome_tables(fates, link_table, "fate", format_fate)
     });
-    let mut table =
-        JsonTable::default().with_some("digest", digest.map(|digest| digest.to_string())).with_items("messages", messages);
+    let mut table = JsonTable::default()
+        .with_some("digest", digest.map(|digest| digest.to_string()))
+        .with_some("version", digest.and(version.as_deref()))
+        .with_items("messages", messages);
     for (name, draw) in DRAWS {
         let draws_by_node = script.draws.iter().filter(|((kind, _), _)| *kind == draw);
         let tables = draws_by_node.flat_map(|((_, node), outcomes)| {

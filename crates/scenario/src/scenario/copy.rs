@@ -8,17 +8,15 @@ use crate::text::cases::{CASE, CASES};
 use crate::text::cells::source::{holds_rows, is_inline};
 use crate::text::changes::is_neutral;
 use crate::text::error::Errors;
-use crate::text::protocol::CHOICE_KEY;
+use crate::text::protocol::{CHOICE_KEY, following_intervals};
 use crate::text::proviso::split_proviso;
 use crate::text::request_trace::is_trace_key;
 use crate::text::schema::help::{child_keys, meaning_and_default};
-use crate::text::schema::improved::improved_default;
 use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
 use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{self, Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
 use quorate_engine::collections::CompactSort;
-use quorate_harness::options::schemas::Schema;
 use serde_json::{Map, Value};
 
 /// Formats the scenario as TOML, with its values as written, its constant defaults filled in, and the content of the files that it
@@ -62,6 +60,10 @@ fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
     let outages = faults.map(|faults| faults.split_off(written_count));
     let mut scenario = copy_table(root, &resolved, SCENARIO);
     scenario.shift_remove("outages");
+    // An interval that follows the round trip must do so in the copy too.
+    for field in following_intervals(root, &plan.protocol) {
+        scenario["protocol"][plan.protocol.name].as_object_mut().and_then(|options| options.shift_remove(field.name));
+    }
     if let Some(outages) = outages {
         let faults = scenario.entry("faults").or_insert(Value::Null);
         *faults = faults.as_array().into_iter().flatten().cloned().chain(outages).collect();
@@ -191,8 +193,6 @@ fn constant_default(key: &Key, resolved: &Value) -> Option<Value> {
     let default = meaning_and_default(key).1.unwrap_or_default();
     let is_literal = default.starts_with(|first: char| first.is_ascii_digit() || matches!(first, '"' | '['));
     match key.shape {
-        // The help has only the default of the first schema.
-        _ if improved_default(key, Schema::LATEST).is_some() => Some(resolved.clone()),
         // A default that is a table, such as that of `mix`, is not the sum of the defaults of its keys.
         ValueShape::Table(_) if default.starts_with('{') => None,
         ValueShape::Table(keys) => {

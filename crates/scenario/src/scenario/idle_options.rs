@@ -1,17 +1,16 @@
 //! Warns about the options that a scenario sets although they cannot have an effect, or although the protocol advises against them.
 
 use crate::escape::one_line;
-use crate::plan::{Plan, PopulationEntry};
+use crate::plan::Plan;
 use crate::resolved::layout::option_text;
 use crate::text::error::{Origin, line_column};
 use crate::text::spanned_value::SpannedValue;
+use crate::text::stored::is_old_default;
 use crate::text::{Override, Source, parse_tree_of_case, with_empty_context};
-use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{FaultKind, Nemesis};
 use quorate_engine::setup::Setup;
-use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Caution, IdleOption, OptionError};
+use quorate_harness::options::{Caution, IdleOption};
 
 /// Begins the names of the scenarios that are embedded in the command.
 pub const BUILT_IN_PREFIX: &str = "built-in:";
@@ -60,49 +59,18 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
 /// Returns a warning for each caution of the protocol that applies to any seed.
 pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
     let rules = plan.protocol.rules();
-    let of_clients = unretried_refusals(plan, source, overrides);
     if rules.cautions().is_empty() {
-        return Vec::from_iter(of_clients);
+        return Vec::new();
     }
     let setup = setup_with_all_populations(plan);
     let find_risk = |caution: &Caution| {
         let mut combinations = 0..plan.option_combinations();
         let risk = combinations.find_map(|combination| caution(&plan.job(&setup, &plan.options_of_combination(combination))))?;
-        let of_written_value = with_empty_context(&parse_tree_of_case(source, overrides).ok()?, |root| {
+        with_empty_context(&parse_tree_of_case(source, overrides).ok()?, |root| {
             format_warning(plan, source, &root.get("protocol")?.get(plan.protocol.name)?, risk.field, &risk.message)
-        });
-        of_written_value.or_else(|| outdated_default(plan, source, &risk))
+        })
     };
-    rules.cautions().iter().filter_map(find_risk).chain(of_clients).collect()
-}
-
-/// Warns of a risk that comes from the old default of an omitted option.
-fn outdated_default(plan: &Plan, source: &Source<'_>, risk: &OptionError) -> Option<String> {
-    let improved = Schema::LATEST.improved_default(plan.protocol.rules(), risk.field)?;
-    (plan.options.get(risk.field)? != *improved && !source.name.starts_with(BUILT_IN_PREFIX))
-        .then(|| format!("{}: warning: {}: {}, or schema = 2", source.name, plan.option_key(risk.field), risk.message))
-}
-
-/// Warns of clients that are meant to fail over, but give up when their own replica is down. A scenario that sets `refusals`, or
-/// draws its settings, has made that choice.
-fn unretried_refusals(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Option<String> {
-    let gives_up = |entry: &PopulationEntry| {
-        entry.population.retries.is_some_and(|retries| retries.use_next_replica && !retries.retry_refused)
-    };
-    let index = plan.populations.iter().position(gives_up).filter(|_| !source.name.starts_with(BUILT_IN_PREFIX))?;
-    let is_written = with_empty_context(&parse_tree_of_case(source, overrides).ok()?, |root| {
-        root.get("workload")?.list_at("clients").get(index)?.get("retries")?.get("refusals").map(|_| ())
-    });
-    if is_written.is_some() || plan.draws.is_some() {
-        return None;
-    }
-    let is_crash = |fault: &ScheduledFault| matches!(fault.fault, Fault::Crash(..));
-    let has_crashes = |plan: &Plan| plan.setup(plan.seed).faults.iter().any(is_crash);
-    let is_refused_at_once = plan.setup(plan.seed).network.client_latency.is_none();
-    (is_refused_at_once && (has_crashes(plan) || with_each_pattern(plan).any(|eager| has_crashes(&eager)))).then(|| {
-        let problem = "a replica that is down refuses its own clients at once, and they do not retry a refusal";
-        format!("{}: warning: workload.clients[{index}].retries.elsewhere: {problem}; add refusals = true", source.name)
-    })
+    rules.cautions().iter().filter_map(find_risk).collect()
 }
 
 /// For each timed pattern of the nemesis, a plan in which only that pattern strikes, and does so in every seed.
@@ -140,10 +108,10 @@ fn find<'a>(section: &SpannedValue<'a>, path: &str) -> Option<SpannedValue<'a>> 
 fn is_deliberate(option: &IdleOption, root: &SpannedValue<'_>, section: &SpannedValue<'_>, plan: &Plan) -> bool {
     let Some(written) = find(section, option.path) else { return false };
     let is_drawn = plan.drawn.iter().any(|(path, _)| *path == option.path);
-    // Either default counts, because an override may have changed the schema of such a file.
-    let improved = Schema::LATEST.improved_default(plan.protocol.rules(), option.path);
-    let defaults: Vec<String> = improved.into_iter().chain([&option.default]).map(option_text).collect();
-    let is_default = !is_drawn && plan.options.get(option.path).is_some_and(|value| defaults.contains(&option_text(&value)));
+    let field = plan.protocol.options.iter().find(|field| field.name == option.path);
+    let default = field.map_or_else(|| option.default.clone(), |field| plan.option_default(field));
+    let is_default = !is_drawn && plan.options.get(option.path).is_some_and(|value| option_text(&value) == option_text(&default))
+        || is_old_default(plan.protocol.0, option.path, written.node);
     let mut own_options = plan.protocol.options.iter().filter(|field| field.table_key().is_none());
     // The listing of an earlier version lacks the options that came later, but also spells out the keys that nobody writes together.
     let is_listing = own_options.all(|field| section.get(field.name).is_some())

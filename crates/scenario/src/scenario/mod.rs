@@ -2,7 +2,6 @@
 
 mod copy;
 mod idle_options;
-pub mod schemas;
 mod unused;
 
 pub use copy::copy_for_cell;

@@ -29,7 +29,6 @@ pub fn unused_settings(plan: &Plan, source: &Source<'_>, overrides: &[Override],
     let mut warnings = dropped_options(&written, &changed, plan.protocol.name);
     warnings.extend((0..overrides.len()).filter_map(|index| ineffective_override(&full_overrides[index..], &running)));
     warnings.extend(idle_parameters(&changed, &running));
-    warnings.extend(super::schemas::idle_upgrade(plan, source, overrides));
     warnings.iter().map(|warning| format!("{}: warning: {}", source.name, one_line(warning))).collect()
 }
 

@@ -39,11 +39,13 @@ pub struct Cell<'a> {
 pub struct Diagnostic {
     pub span: Range<usize>,
     pub message: String,
+    /// Whether a warning says that the text has two readings. Only a stored run may keep the one that it took.
+    pub(crate) is_ambiguity: bool,
 }
 
 impl Diagnostic {
     pub(crate) fn new(span: Range<usize>, message: impl Into<String>) -> Diagnostic {
-        Diagnostic { span, message: message.into() }
+        Diagnostic { span, message: message.into(), is_ambiguity: false }
     }
 }
 

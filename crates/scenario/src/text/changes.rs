@@ -7,7 +7,7 @@ use crate::expect::Unchanged;
 use crate::plan::Plan;
 use quorate_harness::hosted::{FOLDER, INVARIANTS};
 
-/// Keys that describe, sample or judge the runs. A bound must also survive newer defaults, and must catch a planted mistake.
+/// Keys that describe, sample or judge the runs. A bound must also survive an upgrade of its file, and must catch a planted mistake.
 const NEUTRAL_KEYS: [&str; 14] = [
     "name",
     "summary",

@@ -15,7 +15,7 @@ pub(super) fn describe_other_kind(Source { name, bytes }: &Source<'_>) -> Option
 /// Looks at the first value, since histories and traces have one on each line.
 fn json_kind(bytes: &[u8]) -> Option<(&'static str, &'static str)> {
     if serde_json::from_slice::<Vec<IgnoredAny>>(bytes).is_ok() {
-        return Some(("a list", "a scenario in JSON is an object, such as {\"schema\": 1, …}"));
+        return Some(("a list", "a scenario in JSON is an object, such as {\"name\": \"test\", …}"));
     }
     let keys: BTreeMap<String, IgnoredAny> = serde_json::Deserializer::from_slice(bytes).into_iter().next()?.ok()?;
     let has = |key: &str| keys.contains_key(key);

@@ -44,6 +44,8 @@ pub struct Files {
     traces: Vec<Arc<RequestTrace>>,
     /// Whether the scenario is the copy in a result, a sweep or a certificate, which must open as it ran.
     pub(super) is_stored: bool,
+    /// The version of quorate that stored the copy, if it is the user's own text.
+    pub(super) stored_by: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -55,9 +57,14 @@ struct FileContent {
 }
 
 impl Files {
-    /// No files yet, for the scenario in a result, a sweep or a certificate.
-    pub fn of_stored_scenario() -> Files {
+    /// No files yet, for the resolved scenario in a result.
+    pub fn of_resolved_scenario() -> Files {
         Files { is_stored: true, ..Files::default() }
+    }
+
+    /// No files yet, for the text of a scenario in a sweep or a certificate that this version of quorate wrote.
+    pub fn of_stored_text(version: &str) -> Files {
+        Files { stored_by: Some(version.to_string()), ..Files::of_resolved_scenario() }
     }
 
     /// Adds the content of a file, or the reason why it could not be read. `name` is for error messages.
@@ -225,7 +232,7 @@ fn parse_required_file(value: &SpannedValue<'_>) -> ParseResult<RequiredFile> {
         return Err(value.problem(format!("invalid path {}; write a path relative to the scenario", quoted(path))));
     }
     let base = match value.node.position {
-        Position::File(_) => PathBase::Scenario,
+        Position::File(_) | Position::Migration => PathBase::Scenario,
         Position::Override(_) => PathBase::Working,
     };
     Ok(RequiredFile { path: path.clone(), base })

@@ -325,7 +325,7 @@ mod tests {
         let Content::List(items) = &entry.node.content else { panic!() };
         let text_at = |position: &Position| match position {
             Position::File(span) => &text[span.clone()],
-            Position::Override(_) => "",
+            _ => "",
         };
         assert_eq!(
             (text_at(&entry.key_position), text_at(&entry.node.position), text_at(&items[1].position)),

@@ -2,7 +2,7 @@
 //! So the last such file stays parsed, and a case gets a tree without the cases that cannot concern it.
 
 use super::cases::{CASE, CASES, apply_case_and_overrides};
-use super::tree::{Content, Entry, SyntaxNode};
+use super::tree::{Entry, SyntaxNode};
 use super::{Errors, Override, Source, parse_tree};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use std::cell::RefCell;
@@ -42,9 +42,7 @@ pub(super) fn narrow_tree(source: &Source<'_>, overrides: &[Override]) -> Option
 }
 
 fn cases_mut(root: &mut SyntaxNode) -> Option<&mut Vec<Entry>> {
-    let Content::Table(entries) = &mut root.content else { return None };
-    let Content::Table(cases) = &mut entries.iter_mut().find(|entry| entry.key == CASES)?.node.content else { return None };
-    Some(cases)
+    root.get_mut(CASES)?.entries_mut()
 }
 
 /// The cases that the expectations of a table name.

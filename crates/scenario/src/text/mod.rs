@@ -1,7 +1,7 @@
 //! Parses scenarios into [`Plan`]s, the validated form from which runs start. The steps are:
 //!
 //! 1. `tree` and `json` parse TOML or JSON into a tree of values with their positions.
-//! 2. `cases` and `overrides` apply the chosen case and `--set` to the tree.
+//! 2. `cases` and `overrides` apply the chosen case and `--set` to the tree. `stored` then migrates the tree of an old file.
 //! 3. `check_keys` reports unknown and missing keys and values of the wrong shape, according to the [`schema`].
 //! 4. `parameters` evaluates the named parameters.
 //! 5. One module per section validates the values and builds its part of the plan.
@@ -66,6 +66,7 @@ mod shares;
 pub mod short_keys;
 pub mod spanned_value;
 mod steps;
+pub mod stored;
 mod targets;
 mod timeline;
 mod topology;
@@ -94,7 +95,6 @@ use crate::arithmetic::Parameters;
 use crate::plan::Plan;
 use crate::units::parse_any_quantity;
 use error::{ParseResult, Problems};
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;
@@ -188,16 +188,16 @@ pub(crate) fn parse_value(registry: &Registry, name: &str, document: serde_json:
 fn parse_root(
     registry: &Registry,
     name: &str,
-    root: SyntaxNode,
+    mut root: SyntaxNode,
     files: &Files,
     changed: Option<&[String]>,
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
+    stored::migrate(&mut root, registry, files);
     let context = ValueContext {
         parameters: &Parameters::default(),
         files,
         registry,
-        schema: Schema::default(),
         warnings: &RefCell::default(),
         data_files: &RefCell::default(),
         bodies: &[],
@@ -284,7 +284,6 @@ pub fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue
         parameters: &Parameters::default(),
         files: &Files::default(),
         registry: &Registry::new(),
-        schema: Schema::default(),
         warnings: &RefCell::default(),
         data_files: &RefCell::default(),
         bodies: &[],
@@ -311,7 +310,7 @@ pub fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxN
     if problems.is_empty() { Ok(root) } else { Err(to_errors(problems)) }
 }
 
-const EMPTY_SCENARIO: &str = "the file is empty; a scenario needs schema, name, duration, nodes and [protocol.NAME]";
+const EMPTY_SCENARIO: &str = "the file is empty; a scenario needs name, duration, nodes and [protocol.NAME]";
 
 /// Parses TOML or JSON into a syntax tree. Fails with `empty_message` if the document has no keys.
 pub fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> {

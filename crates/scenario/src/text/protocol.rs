@@ -4,11 +4,11 @@ use super::data::{parse_data, parse_numbers};
 use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
-use super::tree::Position;
+use super::tree::{Position, SyntaxNode};
+use crate::plan::{default_at_round_trip, resend_intervals};
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted::intern;
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Values, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, ProtocolRef};
 
@@ -41,30 +41,34 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
     let idle = super::python::idle_python_tables(&section);
     for (name, options) in section.entries().filter(|(name, _)| *name != protocol.name && !idle.contains(name)) {
         if let Some(other) = section.context.registry.find_ref(name) {
-            parse_options(other, Some(options), root.context.schema, other_problems);
+            parse_options(other, Some(options), other_problems);
         }
     }
-    Some(parse_options(protocol, options, root.context.schema, problems))
+    Some(parse_options(protocol, options, problems))
 }
 
-fn parse_options(
-    protocol: &ProtocolRef,
-    options: Option<SpannedValue<'_>>,
-    schema: Schema,
-    problems: &mut Problems,
-) -> ProtocolChoice {
+fn parse_options(protocol: &ProtocolRef, options: Option<SpannedValue<'_>>, problems: &mut Problems) -> ProtocolChoice {
     let mut choice =
         ProtocolChoice { protocol: protocol.clone(), options: Values::defaults(protocol.options), random_options: Vec::new() };
-    for field in protocol.options {
-        if let Some(default) = schema.improved_default(protocol.rules(), field.name) {
-            choice.options.set_value(field.name, default.clone());
-        }
-    }
     if let Some(options) = options {
         parse_table(&options, protocol.options, "", &mut choice, problems);
         super::own_requests::choose_workload(&options, &mut choice);
     }
     ProtocolChoice { protocol: choice.protocol.for_options(&choice.options), ..choice }
+}
+
+/// Gives the resend intervals their values for a round trip of so many ns.
+pub(super) fn follow_round_trip(root: &SpannedValue<'_>, protocol: &ProtocolRef, round_trip: f64, options: &mut Values) {
+    for field in following_intervals(root.node, protocol) {
+        options.set_value(field.name, default_at_round_trip(field, protocol, round_trip));
+    }
+}
+
+/// The resend intervals that follow the round trip: all, or none if the scenario sets one, which the others might then contradict.
+pub(crate) fn following_intervals(root: &SyntaxNode, protocol: &ProtocolRef) -> Vec<&'static Field> {
+    let written = root.get("protocol").and_then(|section| section.get(protocol.name));
+    let is_written = |field: &Field| written.is_some_and(|options| options.get(field.name).is_some());
+    if resend_intervals(protocol).any(is_written) { Vec::new() } else { resend_intervals(protocol).collect() }
 }
 
 /// Parses a table of options and the named tables in it. `prefix` is its path below `[protocol.NAME]`, with a final dot.

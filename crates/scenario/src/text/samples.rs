@@ -48,7 +48,7 @@ pub(super) fn parse_sample_file(options: &SpannedValue<'_>) -> ParseResult<Vec<N
         column: options.optional("column", ColumnChoice::parse)?,
         unit: options.optional("unit", parse_unit)?,
         is_round_trip: ROUND_TRIP.read(options)?,
-        states_round_trip: options.get(ROUND_TRIP.key.name).is_some(),
+        states_round_trip: options.states(ROUND_TRIP.key.name),
         is_of_links: options.path.starts_with("network."),
     };
     options.require("file")?.read_file(options, INCLUDED_BYTES_MAX, |sheet, warnings| read_samples(sheet, &keys, warnings))
@@ -186,19 +186,14 @@ impl<'a> Samples<'a> {
     }
 
     /// How links use the samples. `None` if they are no latencies of links, and stay whole.
-    fn direction(&self, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Option<Direction> {
-        let header = self.header.as_ref().filter(|header| names_round_trips(header.text) == Some(true));
-        match (keys.is_round_trip, header) {
-            (Some(true), _) => Some(Direction::RoundTrip),
+    fn direction(&self, keys: &Keys) -> Option<Direction> {
+        let names_round_trips = self.header.as_ref().is_some_and(|header| names_round_trips(header.text) == Some(true));
+        match keys.is_round_trip {
+            Some(true) => Some(Direction::RoundTrip),
             _ if !keys.is_of_links => None,
-            (_, None) if !self.is_ping => Some(Direction::OneWay),
-            (Some(false), _) if keys.states_round_trip => Some(Direction::RoundTripAsOneWay),
-            (Some(false), Some(header)) => {
-                let problem = format!("{} names round trips, but each way takes a whole one", quoted(header.text));
-                warnings
-                    .push(header.diagnostic(format!("{problem}; add round-trip = true to halve them, or round-trip = false")));
-                Some(Direction::RoundTripAsOneWay)
-            }
+            _ if !names_round_trips && !self.is_ping => Some(Direction::OneWay),
+            // The output of ping has always been halved, unless the user said otherwise.
+            Some(false) if keys.states_round_trip || names_round_trips => Some(Direction::RoundTripAsOneWay),
             _ => Some(Direction::RoundTrip),
         }
     }
@@ -211,7 +206,7 @@ fn parse_values(samples: Samples<'_>, keys: &Keys, warnings: &mut Vec<Diagnostic
     } else {
         NumberFormat::detect(samples.cells.iter(), samples.separator, warnings)?
     };
-    let direction = samples.direction(keys, warnings);
+    let direction = samples.direction(keys);
     let parse = |cell: &Cell<'_>| {
         let nanos = parse_sample(cell.text, samples.unit, &format).map_err(|message| cell.diagnostic(message))?;
         Ok(if direction == Some(Direction::RoundTrip) { nanos / 2 } else { nanos })

@@ -17,7 +17,7 @@ use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
 use super::schema::scenario::{CI, CI_POINTS, TOP_LEVEL, WINDOW};
-use super::spanned_value::{SpannedValue, ValueContext};
+use super::spanned_value::SpannedValue;
 use super::steps::parse_step;
 use super::window::check_window;
 use super::workload::{Workload, parse_workload, schedule_operations};
@@ -25,10 +25,9 @@ use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, pr
 use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Ci, DataFiles, Memo, Plan, Region, engine_network};
+use crate::plan::{Ci, DataFiles, Memo, Plan, Region, SCENARIO_SCHEMA, engine_network, request_round_trip};
 use quorate_engine::setup::{Network, Settings};
 use quorate_engine::setup::{StopCondition, TieBreak};
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::{Footprint, Protocol};
 
 /// Memory limit for a scenario, in bytes.
@@ -36,8 +35,7 @@ pub(crate) const MEMORY_MAX: u64 = 16 << 30;
 
 /// Parses the whole scenario. Returns `None` if there are problems.
 pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, problems: &mut Problems) -> Option<Plan> {
-    let schema = problems.record(parse_schema(root)).unwrap_or_default();
-    let root = &SpannedValue::root(root.node, ValueContext { schema, ..root.context });
+    problems.record(check_schema(root));
     let name = problems.record(parse_name(root, "a scenario"));
     TOP_LEVEL.check(root, problems);
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
@@ -123,7 +121,16 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let initial =
         cluster.protocol.and_then(|entry| problems.optional(root, "initial", |section| parse_initial(section, entry, nodes)));
     settings.initial = initial.flatten();
-    let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
+    let protocol::ProtocolChoice { protocol, mut options, random_options } = protocol?;
+    let section = root.table_or_empty("network");
+    let loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
+    let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
+    let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths);
+    let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
+    if let Some(network) = &engine_network {
+        let round_trip = request_round_trip(network, &hosts, &disks, &settings, nodes);
+        protocol::follow_round_trip(root, &protocol, round_trip, &mut options);
+    }
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
     random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
@@ -135,11 +142,6 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         rtt: network.rtt(),
         duration,
     };
-    let section = root.table_or_empty("network");
-    let loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
-    let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
-    let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths);
-    let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
     settings.monitoring = parse_monitoring(root, scope, duration, problems);
     let questions = Questions::parse(root, scope, changed, problems);
     let variant = variant?;
@@ -174,7 +176,6 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         workload,
         schedule,
         ci,
-        schema,
         inputs,
         fault_ranges,
         points,
@@ -221,13 +222,15 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     Some(plan)
 }
 
-pub fn parse_schema(root: &SpannedValue<'_>) -> ParseResult<Schema> {
-    let value = root.require("schema")?;
-    let number = value.integer(0..=u32::MAX)?;
-    Schema::ALL.into_iter().find(|schema| schema.number() == number).ok_or_else(|| {
-        let upgrade = if number > Schema::LATEST.number() { ", or use a later version of quorate" } else { "" };
-        value.problem(format!("unknown format version {number}; write schema = 1 or 2{upgrade}"))
-    })
+/// Fails unless this version can read the scenario or table.
+pub fn check_schema(root: &SpannedValue<'_>) -> ParseResult<()> {
+    let Some(value) = root.get("schema") else { return Ok(()) };
+    let advice = match value.integer(0..=u32::MAX)? {
+        0 => "remove the key",
+        1..=SCENARIO_SCHEMA => return Ok(()),
+        _ => "remove the key, or use a later version of quorate",
+    };
+    Err(value.problem(format!("unknown format version {}; {advice}", value.describe())))
 }
 
 /// Names are limited in length because they become part of file names.

@@ -20,6 +20,7 @@ pub(crate) const DRAWS: [(&str, NodeDraw); 4] =
 pub(crate) fn parse_schedule(section: Option<SpannedValue<'_>>, node_count: u32, problems: &mut Problems) -> Schedule {
     let Some(section) = section else { return Schedule::default() };
     let digest = problems.optional(&section, "digest", parse_digest);
+    let version = problems.optional(&section, "version", |version| version.text().map(String::from));
     let mut script = Script::default();
     for value in section.list_at("messages") {
         problems.record(add_fates(&mut script, &value, node_count));
@@ -29,7 +30,7 @@ pub(crate) fn parse_schedule(section: Option<SpannedValue<'_>>, node_count: u32,
             problems.record(add_draws(&mut script, draw, &value, node_count));
         }
     }
-    Schedule { digest, script: Arc::new(script) }
+    Schedule { digest, version, script: Arc::new(script) }
 }
 
 pub(crate) const LATE_TIMERS: &str = "late-timers";

@@ -11,7 +11,6 @@ use crate::units::{self, Rate, quoted};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;
@@ -34,7 +33,6 @@ pub struct ValueContext<'a> {
     pub(crate) parameters: &'a Parameters,
     pub(crate) files: &'a Files,
     pub(crate) registry: &'a Registry,
-    pub(crate) schema: Schema,
     /// Whether the scenario describes past runs: a recording, or the copy in a result, a sweep or a certificate. Text that is
     /// refused as misleading then keeps the meaning with which it ran.
     pub(crate) is_stored: bool,
@@ -124,6 +122,11 @@ impl<'a> SpannedValue<'a> {
 
     pub(crate) fn with_bodies(self, bodies: &'a [String]) -> SpannedValue<'a> {
         SpannedValue { context: ValueContext { bodies, ..self.context }, ..self }
+    }
+
+    /// Whether the user has set the key. An old default that the migration has filled in does not count.
+    pub(crate) fn states(&self, key: &str) -> bool {
+        self.node.get(key).is_some_and(|value| !matches!(value.position, Position::Migration))
     }
 
     pub fn is_table(&self) -> bool {

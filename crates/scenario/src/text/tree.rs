@@ -46,6 +46,8 @@ pub enum Position {
     File(Range<usize>),
     /// An override on the command line, as typed.
     Override(String),
+    /// Nowhere: the migration of an old file has filled it in.
+    Migration,
 }
 
 impl Position {
@@ -54,6 +56,7 @@ impl Position {
         let (span, origin) = match self {
             Position::File(span) => (Some(span.clone()), Origin::File),
             Position::Override(flag) => (None, Origin::Flag(flag.clone())),
+            Position::Migration => (None, Origin::File),
         };
         Box::new(Problem { span, origin, path: path.to_string(), ..*Problem::without_position(message) })
     }
@@ -71,6 +74,18 @@ impl SyntaxNode {
     /// Returns `None` if the key is absent or this value is not a table.
     pub(crate) fn get(&self, key: &str) -> Option<&SyntaxNode> {
         self.entries().iter().find(|entry| entry.key == key).map(|entry| &entry.node)
+    }
+
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut SyntaxNode> {
+        self.entries_mut()?.iter_mut().find(|entry| entry.key == key).map(|entry| &mut entry.node)
+    }
+
+    /// Returns `None` unless this value is a table.
+    pub(crate) fn entries_mut(&mut self) -> Option<&mut Vec<Entry>> {
+        match &mut self.content {
+            Content::Table(entries) => Some(entries),
+            _ => None,
+        }
     }
 
     /// Whether the table was written explicitly rather than implied by a dotted key. The span of an implied table does not cover

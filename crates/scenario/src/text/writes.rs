@@ -6,7 +6,7 @@ use super::request_trace::{highest_drawn_key, highest_planned_key};
 use super::schema::workload::FRESH_ELEMENTS;
 use super::spanned_value::SpannedValue;
 use super::workload::{Workload, parse_body_of};
-use crate::numbers::{count_with_noun, format_count};
+use crate::numbers::count_with_noun;
 use crate::plan::fresh_keys::GIVEN_KEY_MAX;
 use crate::plan::{KeyChoice, OperationEntry};
 use quorate_engine::collections::ChunkSet;
@@ -17,23 +17,17 @@ use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 const VALUE_MAX: i64 = 1_000_000_000;
 /// Leaves room for the fresh keys of a run.
 const FIRST_FRESH_KEY_MAX: u32 = 3_000_000_000;
-/// Fewer additions of one element are probably meant to conflict.
-const SUSPICIOUS_ADDITIONS_MIN: u64 = 10;
-
 const FOR_PROGRAMS: &str = "a program's workload chooses what it writes; remove this key, or spell out a request with body";
 
 pub(super) struct WriteParser {
     is_program: bool,
     is_fresh_by_default: bool,
-    /// Whether additions without a key all add one element, and the scenario has not asked for that.
-    repeats_by_default: bool,
     has_fresh_updates: bool,
     has_values: bool,
     /// Whether this is a set whose additions all name their elements.
     names_elements: bool,
     values: ChunkSet<i64>,
     fresh_count: u64,
-    repeated_count: u64,
 }
 
 /// A parameter of the same name keeps its meaning.
@@ -56,7 +50,6 @@ impl WriteParser {
         WriteParser {
             is_program: cluster.protocol.is_some_and(|protocol| protocol.has_own_operations),
             is_fresh_by_default: is_set && wants_fresh,
-            repeats_by_default: is_set && !wants_fresh && flag.is_none(),
             has_fresh_updates: updates.iter().any(is_fresh),
             has_values: updates.iter().any(|entry| entry.get("value").is_some()),
             names_elements: is_set
@@ -65,7 +58,6 @@ impl WriteParser {
                 && updates.iter().all(|entry| entry.get("key").is_some_and(|key| key.integer(0..=0_u32).is_err())),
             values: ChunkSet::new(),
             fresh_count: 0,
-            repeated_count: 0,
         }
     }
 
@@ -112,10 +104,7 @@ impl WriteParser {
         let (word, other_word) = if is_update { ("fresh", "added") } else { ("added", "fresh") };
         match entry.get("key") {
             None if self.is_fresh_by_default && self.has_fresh_updates => {}
-            None => {
-                self.repeated_count += if is_update { count } else { 0 };
-                return Ok((KeyChoice::Given, vec![0]));
-            }
+            None => return Ok((KeyChoice::Given, vec![0])),
             Some(key) if is_word(&key, other_word) => {
                 return Err(key.problem(format!("updates take fresh keys, and other operations use them; write \"{word}\"")));
             }
@@ -157,11 +146,6 @@ impl WriteParser {
 
     /// `workload` has been parsed from `section` without a problem.
     pub(super) fn finish(self, section: &SpannedValue<'_>, workload: &mut Workload) -> ParseResult<()> {
-        if self.repeats_by_default && self.repeated_count >= SUSPICIOUS_ADDITIONS_MIN {
-            let (count, advice) =
-                (format_count(self.repeated_count), "write key = \"fresh\" for a new one each time, or key = 0");
-            section.require("updates")?.warn(&format!("{count} updates all add the element 0; {advice}"));
-        }
         workload.amounts_are_values = self.has_values;
         let entries = section.list_at("clients");
         for (index, population) in workload.populations.iter_mut().map(|entry| &mut entry.population).enumerate() {
@@ -193,12 +177,7 @@ impl WriteParser {
     }
 
     fn takes_fresh_keys(&self, entry: &SpannedValue<'_>, population: &Population) -> ParseResult<bool> {
-        let Some(keys) = entry.get("keys") else {
-            if self.repeats_by_default && population.mix.updates > 0 {
-                entry.warn("these clients all add the element 0; write keys = \"fresh\" for a new one each time, or keys = 1");
-            }
-            return Ok(self.is_fresh_by_default);
-        };
+        let Some(keys) = entry.get("keys") else { return Ok(self.is_fresh_by_default) };
         match is_word(&keys, "fresh") {
             true if self.is_program => Err(keys.problem(FOR_PROGRAMS)),
             true if population.mix.cas | population.mix.locks > 0 => {

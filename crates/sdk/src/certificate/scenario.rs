@@ -66,9 +66,9 @@ impl Scenario {
         self.inputs.clone().into_iter().collect()
     }
 
-    /// Parses the scenario of the certificate at `path`.
-    pub(crate) fn plan(&self, loader: &Loader, path: &Path) -> Result<Plan, CliError> {
-        let mut files = Files::of_stored_scenario();
+    /// Parses the scenario of the certificate at `path`, which this version of quorate wrote.
+    pub(crate) fn plan(&self, loader: &Loader, path: &Path, version: &str) -> Result<Plan, CliError> {
+        let mut files = Files::of_stored_text(version);
         for DataFile { path, in_set, text } in &self.files {
             let base = if *in_set { PathBase::Working } else { PathBase::Scenario };
             files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));

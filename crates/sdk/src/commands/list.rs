@@ -177,9 +177,7 @@ fn describe_topic(topic: &Topic) -> String {
         }
         Topic::Key(scenario_key) => match (scenario_key.default(), scenario_key.key.required) {
             (_, true) => format!("{summary} Required."),
-            (Some(default), _) => {
-                format!("{summary} Default: {default}.{}", quorate_run::describe::defaults::key_schema_note(scenario_key.key))
-            }
+            (Some(default), _) => format!("{summary} Default: {default}."),
             (None, _) => summary,
         },
         _ => summary,

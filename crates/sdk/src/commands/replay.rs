@@ -25,9 +25,9 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
         let before = stored_in(&plan);
         let mismatch = format!("{file}: the run has digest {digest}, but {recorded} was recorded");
         let advice = format!("inspect the run with {}", loader.command_start("run", &flags.file).join(" "));
-        // Only the recording of a program names its version, among its inputs.
+        // The recording of a program also has the version among its inputs.
         let is_other_version_only = before.is_empty() || changes(&before, &now).iter().map(|change| change.name).eq([VERSION]);
-        let corrections = Correction::behind(&[Change::Run], None, &plan, plan.seed);
+        let corrections = Correction::behind(&[Change::Run], plan.schedule.version.as_deref(), &plan, plan.seed);
         if is_other_version_only && !corrections.is_empty() {
             let lines: String = corrections.iter().map(|correction| format!("  - {correction}\n")).collect();
             print_to_stderr(&format!(

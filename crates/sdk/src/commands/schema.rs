@@ -5,13 +5,12 @@ use crate::flags::{FileKind, SchemaFlags, SchemaFormat};
 use crate::terminal::{CliError, Status, print, print_json, sentence};
 use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
-use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+use quorate_run::describe::defaults::default_note_of_topic;
 use quorate_run::describe::{
     Topic, TopicKind, child_keys, explain_types, json_schema, meaning_and_default, option_default, option_needs, option_takes,
     table_schema,
 };
 use quorate_scenario::escape::{markdown, markdown_code};
-use quorate_scenario::scenario::schemas::changed_defaults;
 use quorate_scenario::text::schema::{Key, SCENARIO, TABLE};
 
 /// A nested table with more keys than this gets its own section. Smaller tables are inlined with dotted keys, such as
@@ -56,23 +55,12 @@ pub(crate) fn print_schema(registry: &Registry, flags: &SchemaFlags) -> Result<S
         (SchemaFormat::Json, FileKind::Scenario) => print_json(&json_schema(registry))?,
         (SchemaFormat::Json, FileKind::Table) => print_json(&table_schema(registry))?,
         (SchemaFormat::Markdown, FileKind::Scenario) => {
-            let sections = [schemas_reference(registry), keys_reference(SCENARIO), options_reference(registry)];
+            let sections = [keys_reference(SCENARIO), options_reference(registry)];
             print(&format!("{SCENARIO_INTRODUCTION}{}", sections.concat()))?;
         }
         (SchemaFormat::Markdown, FileKind::Table) => print(&format!("{TABLE_INTRODUCTION}{}", keys_reference(TABLE)))?,
     }
     Ok(Status::Held)
-}
-
-fn schemas_reference(registry: &Registry) -> String {
-    let mut text = String::from(
-        "\n## Schemas\n\nThese defaults depend on the file's [schema](scenarios.md#schemas). The other tables show those of schema 1.\n\n\
-         | key | `schema = 1` | `schema = 2` |\n|---|---|---|\n",
-    );
-    for key in changed_defaults(registry) {
-        text += &format!("| {} | {} | {} |\n", markdown_code(&key.path()), markdown_code(&key.old), markdown_code(&key.new));
-    }
-    text
 }
 
 /// Renders the legend of types, followed by one section per table of the format.
@@ -191,7 +179,7 @@ impl Section {
                 .iter()
                 .map(|(path, section)| format!(" Keys: [{}](#{}).", markdown_code(path), anchor(section)));
             let takes = markdown_code(row.key.takes.text);
-            let meaning = escape_prose(&format!("{meaning}{}", key_schema_note(row.key))) + &link.collect::<String>();
+            let meaning = escape_prose(&meaning) + &link.collect::<String>();
             *text += &format!("| {} | {takes} | {default} | {meaning} |\n", markdown_code(&row.path));
         }
     }
@@ -240,8 +228,7 @@ fn options_reference(registry: &Registry) -> String {
         let [name, takes, default] = [field.name, &option_takes(field), &option_default(field)].map(markdown_code);
         let needs =
             option_needs(registry, field, &protocols).map_or_else(String::new, |needs| format!(" {}", escape_prose(&needs)));
-        let note = rules_of_topic(registry, &protocols).map(|rules| option_schema_note(rules, field.name));
-        let note = escape_prose(&note.unwrap_or_default());
+        let note = default_note_of_topic(registry, field.name, &protocols);
         text +=
             &format!("| {name} | {takes} | {default} | {}{needs}{note} | {} |\n", option_meaning(field), protocols.join(", "));
     }

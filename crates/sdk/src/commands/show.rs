@@ -11,7 +11,6 @@ use quorate_harness::options::OptionValue;
 use quorate_run::describe::option_text;
 use quorate_scenario::escape;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::scenario::schemas::changed_defaults_of;
 use quorate_scenario::scenario::{with_defaults, with_paths};
 use quorate_scenario::text::SOURCE_BYTES_MAX;
 use quorate_scenario::text::short_keys::stands_for;
@@ -48,9 +47,9 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
     let overrides = scenario_file::overrides(&sets)?;
     let invalid = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let format_plan = |plan: &Plan| match flags.format {
-        ScenarioFormat::Toml => with_defaults(plan, &texts.source(), &overrides)
-            .map(|text| text + &preset_comments(plan) + &schema_comments(plan))
-            .map_err(invalid),
+        ScenarioFormat::Toml => {
+            with_defaults(plan, &texts.source(), &overrides).map(|text| text + &preset_comments(plan)).map_err(invalid)
+        }
         ScenarioFormat::Json => Ok(json_text(&plan.to_json())),
     };
     let mut text = format_plan(&plan)?;
@@ -77,16 +76,6 @@ fn preset_comments(plan: &Plan) -> String {
         text.extend(table.iter().map(|(path, value)| format!("#   {} = {}\n", split(path).1, option_text(value))));
     }
     text
-}
-
-fn schema_comments(plan: &Plan) -> String {
-    let lines: Vec<String> =
-        changed_defaults_of(plan).iter().map(|key| format!("#   {}: {} and {}\n", key.path(), key.old, key.new)).collect();
-    if lines.is_empty() {
-        String::new()
-    } else {
-        format!("\n# The defaults that differ between schema 1 and 2:\n{}", lines.concat())
-    }
 }
 
 /// Prints the file with its comments. Only the paths of included files change, so that a copy works in any folder.

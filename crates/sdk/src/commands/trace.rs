@@ -39,7 +39,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
         None => scenario.run_error(seed, &failure),
     };
-    if flags.values && (output_format(flags) != TraceFormat::Jsonl || plan.protocol.is_opaque) {
+    if flags.values && (flags.output_format() != TraceFormat::Jsonl || plan.protocol.is_opaque) {
         return Err(CliError::Input("--values applies only to --to jsonl, and not to programs".to_string()));
     }
     if let Some((folder, encoding)) = output_of_tables(flags)? {
@@ -52,10 +52,10 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     if from.unwrap_or(Time::ZERO) >= until.unwrap_or(Time::NEVER) {
         return Err(CliError::Input("--from must be before --until".to_string()));
     }
-    if flags.packets && matches!(output_format(flags), TraceFormat::Blocks | TraceFormat::Logs) {
+    if flags.packets && matches!(flags.output_format(), TraceFormat::Blocks | TraceFormat::Logs) {
         return Err(CliError::Input("--to blocks and --to logs show no packets; remove --packets".to_string()));
     }
-    if output_format(flags) == TraceFormat::Blocks {
+    if flags.output_format() == TraceFormat::Blocks {
         if flags.nodes.is_some() || flags.past {
             return Err(CliError::Input("--to blocks shows the blocks of all nodes; remove --nodes and --past".to_string()));
         }
@@ -77,7 +77,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         nodes: flags.nodes.clone(),
         ..TraceSelection::default()
     };
-    if output_format(flags) == TraceFormat::Logs {
+    if flags.output_format() == TraceFormat::Logs {
         if !plan.protocol.starts_programs {
             return Err(CliError::Input(format!(
                 "--to logs: only real programs have logs; use --to jsonl for {}",
@@ -93,32 +93,32 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         return write_output(flags, report.evidence[quorate_program::LOGS].as_str().unwrap_or_default());
     }
     let node_count = flags.nodes.as_ref().map_or(u64::from(plan.nodes), NodeSet::len);
-    if matches!(output_format(flags), TraceFormat::Shiviz) && node_count > shiviz::HOSTS_MAX as u64 {
+    if matches!(flags.output_format(), TraceFormat::Shiviz) && node_count > shiviz::HOSTS_MAX as u64 {
         return Err(CliError::Input(format!(
             "a log for ShiViz can have at most {} nodes, not {node_count}, because each event has a vector clock of all nodes; \
              choose some with --nodes, such as --nodes 0..20",
             shiviz::HOSTS_MAX
         )));
     }
-    let is_otlp = output_format(flags) == TraceFormat::Otlp;
+    let is_otlp = flags.output_format() == TraceFormat::Otlp;
     if flags.epoch.is_some() && !is_otlp {
         return Err(CliError::Input("--epoch applies only to --to otlp".to_string()));
     }
-    if output_format(flags) == TraceFormat::Svg
+    if flags.output_format() == TraceFormat::Svg
         && !selects_events(flags)
         && let Some(svg) = cell.marked_svg().map_err(run_error)?
     {
         return write_output(flags, &svg);
     }
     // The causal past consists of packets.
-    let journalled = match output_format(flags) == TraceFormat::Svg && !flags.packets && !flags.past {
+    let journalled = match flags.output_format() == TraceFormat::Svg && !flags.packets && !flags.past {
         true => run_with_journal(&plan, seed, requested.clone(), None).map_err(run_error)?,
         false => None,
     };
     if let Some(JournalledRun { run_info, overview: Some(overview), .. }) = &journalled {
         return write_output(flags, &diagram::overview_svg(overview, run_info));
     }
-    let selection = if from.is_none() && until.is_none() && !is_otlp && output_format(flags) != TraceFormat::Text {
+    let selection = if from.is_none() && until.is_none() && !is_otlp && flags.output_format() != TraceFormat::Text {
         let first_run = journalled.map_or_else(|| run_seed(&plan, seed, Verify::IfExpected), |run| Ok(run.report));
         selection_for(&first_run.map_err(run_error)?.outcome, flags.nodes.clone())
     } else {
@@ -133,7 +133,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         warn_unless_packets(&trace);
     }
     let has_chosen_start = from.is_none() && trace.selection.from > Time::ZERO;
-    if has_chosen_start && matches!(output_format(flags), TraceFormat::Jsonl | TraceFormat::Chrome) {
+    if has_chosen_start && matches!(flags.output_format(), TraceFormat::Jsonl | TraceFormat::Chrome) {
         // The user has not asked to skip the earlier events, so the header counts them as left out.
         // They are recorded, because the count of unrecorded events includes facts that a trace of programs does not show.
         let before = TraceSelection { until: trace.selection.from, nodes: flags.nodes.clone(), ..TraceSelection::default() };
@@ -147,7 +147,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         trace.retain_causal_past(violation);
     }
     let run_info = describe_run(&plan, &report);
-    let text = match output_format(flags) {
+    let text = match flags.output_format() {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Text => tell_run(&trace, &run_info, &report),
         TraceFormat::Html => render_page(None, Some((&trace, &run_info, &embedded_run(&report, &trace, &run_info)))),
@@ -171,7 +171,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
 }
 
 fn state_detail(plan: &Plan, flags: &TraceFlags) -> Option<StateDetail> {
-    match output_format(flags) {
+    match flags.output_format() {
         TraceFormat::Text if plan.protocol.state.is_empty() => Some(StateDetail::Private),
         TraceFormat::Svg | TraceFormat::Text => Some(StateDetail::Declared),
         format => (format == TraceFormat::Html || flags.values).then_some(StateDetail::Private),
@@ -228,14 +228,6 @@ fn size_warning(request_bytes: usize) -> Option<String> {
             "warning: the request has {size_mib} MiB, and collectors may refuse more than {REQUEST_MIB_MAX} MiB; \
              export it in parts with --from and --until\n"
         )
-    })
-}
-
-fn output_format(flags: &TraceFlags) -> TraceFormat {
-    flags.to.unwrap_or(match flags.out.as_ref().and_then(|path| path.extension()?.to_str()) {
-        Some("html") => TraceFormat::Html,
-        Some("jsonl") => TraceFormat::Jsonl,
-        _ => TraceFormat::Svg,
     })
 }
 

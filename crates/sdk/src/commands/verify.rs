@@ -106,7 +106,7 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
         print_to_stderr(&text);
     };
     let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.to_text()));
-    let plan = certificate.scenario.plan(loader, &flags.file).inspect_err(mention_version)?;
+    let plan = certificate.scenario.plan(loader, &flags.file, &certificate.version.quorate).inspect_err(mention_version)?;
     let (run, inputs) = with_inputs(|| Results::of_run(&plan, seed, trace_seed, &run_error));
     let corrections_behind = |changes: &[Change<'_>]| match other_version {
         Some(_) => Correction::behind(changes, Some(&certificate.version.quorate), &plan, seed),

@@ -324,6 +324,16 @@ pub(crate) enum TraceFormat {
     Csv,
 }
 
+impl TraceFlags {
+    pub(crate) fn output_format(&self) -> TraceFormat {
+        self.to.unwrap_or(match self.out.as_ref().and_then(|path| path.extension()?.to_str()) {
+            Some("html") => TraceFormat::Html,
+            Some("jsonl") => TraceFormat::Jsonl,
+            _ => TraceFormat::Svg,
+        })
+    }
+}
+
 #[derive(Args)]
 pub(crate) struct SweepFlags {
     /// Scenario file, or name of a built-in scenario (see quorate list scenarios).

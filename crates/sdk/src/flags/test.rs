@@ -173,7 +173,7 @@ pub(crate) struct ProgramTest {
     /// Give the program an environment variable: NAME=VALUE, or NAME for that of quorate. Can be repeated.
     #[arg(long, value_name = "VARIABLE")]
     pub(crate) env: Vec<String>,
-    /// Show the program one fixed computer, so that a failing seed also fails with another user, folder or PATH.
+    /// Show the program one fixed computer, so that a failing seed also fails with another user or folder. This is the default.
     #[arg(long, conflicts_with = "real_time")]
     pub(crate) portable: bool,
     /// Let the program run freely, in real time, as on systems without the supervisor. The run will not repeat.

@@ -6,6 +6,7 @@ use crate::terminal::CliError;
 use quorate_check::checks::find_check_or_alias;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, format_duration};
+use quorate_scenario::plan::SCENARIO_SCHEMA;
 use serde_json::Value;
 
 /// Maelstrom's latency of 0 is that of real pipes and threads: it varies, but keeps the order of messages.
@@ -114,7 +115,7 @@ impl Test {
         let seed = seed.map(|seed| format!("seed = {seed}\n")).unwrap_or_default();
         let (tail, limit) = (format_duration(self.tail), duration(self.flags.time_limit.unwrap_or(TIME_LIMIT)));
         Some(format!(
-            "schema = 1\nname = \"{name}\"\n{seed}duration = \"limit + {tail}\"\nnodes = \"n\"\n\n\
+            "schema = {SCENARIO_SCHEMA}\nname = \"{name}\"\n{seed}duration = \"limit + {tail}\"\nnodes = \"n\"\n\n\
              [parameters]\nn = {}\nlimit = {limit} # requests and faults end at this time\n",
             self.node_count
         ))
@@ -137,7 +138,6 @@ impl Test {
             (!flags.nodes.is_empty()).then(|| format!("node-names = {}", trimmed(&flags.nodes))),
             (flags.nodes.is_empty() && flags.node_count.is_none()).then(|| "first-node-number = 1".to_string()),
             (!flags.env.is_empty()).then(|| format!("environment = {}", list(&flags.env))),
-            flags.portable.then(|| "portable = true".to_string()),
             flags.real_time.then(|| "real-time = true".to_string()),
         ];
         Some(format!("[protocol.program]\n{}\n", options.into_iter().flatten().collect::<Vec<_>>().join("\n")))

@@ -169,7 +169,7 @@ pub(crate) fn files_of_report(source: &Source<'_>) -> Files {
 }
 
 pub(crate) fn files_of_report_in(source: &Source<'_>, folder: &Path) -> Files {
-    let mut files = Files::of_stored_scenario();
+    let mut files = Files::of_resolved_scenario();
     for file in text::required_traces(source, &[]) {
         read_included_file(&mut files, file, folder, TRACE_BYTES_MAX);
     }

@@ -55,7 +55,8 @@ pub(crate) fn text(folder: &Path, manifest: &Manifest) -> Option<String> {
 
 /// Parses the scenario with the settings of one point. Returns `None` if it or a referenced file can no longer be read.
 pub(crate) fn plan(loader: &Loader, folder: &Path, manifest: &Manifest, point: u64) -> Option<Plan> {
-    let texts = SourceTexts::generated(&manifest.file, text(folder, manifest)?).with_files(Files::of_stored_scenario());
+    let texts =
+        SourceTexts::generated(&manifest.file, text(folder, manifest)?).with_files(Files::of_stored_text(&manifest.quorate));
     let overrides = overrides(&all_set_args(manifest, point)).ok()?;
     Parser::new(loader, Path::new(&manifest.file), &overrides).parse_with_files(texts).ok()
 }

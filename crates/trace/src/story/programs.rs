@@ -7,7 +7,7 @@ use crate::arrows::{Arrow, collect_arrows};
 use crate::describe::{describe_answer, describe_request, shorten};
 use crate::node_name;
 use crate::program::focus::{failure_point, named_operations};
-use crate::program::{describe_clocks, has_machines, is_service, logged_line, note};
+use crate::program::{describe_clocks, is_service, logged_line, note};
 use quorate_check::visible::one_line;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::outcome::OperationStatus;
@@ -43,8 +43,7 @@ pub(super) fn clock_clause(trace: &Trace) -> Option<Clause> {
 pub(super) fn node_clauses(trace: &Trace) -> impl Iterator<Item = Clause> {
     trace.events.iter().enumerate().filter_map(|(index, event)| {
         let statement = match event.kind {
-            TraceEventKind::Crash if has_machines(trace) => " crashes (memory is lost, synced files survive)".to_string(),
-            TraceEventKind::Crash => " crashes (memory is lost, files survive)".to_string(),
+            TraceEventKind::Crash => " crashes (memory is lost, synced files survive)".to_string(),
             TraceEventKind::Restart => " restarts".to_string(),
             TraceEventKind::Pause => " pauses".to_string(),
             TraceEventKind::Resume => " resumes".to_string(),

@@ -37,7 +37,6 @@ use crate::no_votes::NoVotes;
 use node::Node;
 use options::Options;
 use quorate::options::OptionRules;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use serde_json::{Value, json};
@@ -72,7 +71,7 @@ impl CommitProtocol for Node {
     ];
 
     fn declare_promises(rules: &mut OptionRules) {
-        enable_in_schema_2(rules, TOLERATE_REORDERING.name);
+        rules.tunes(TOLERATE_REORDERING.name, Tuning::Patience);
         promises::declare_recovery(rules);
     }
 

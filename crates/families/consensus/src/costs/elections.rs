@@ -63,19 +63,17 @@ impl ElectionWaits {
         }
     }
 
-    /// Judges a timer that backs off with the election timer.
-    pub(crate) fn judge_length<A: Actor>(
-        &mut self,
-        step: &Step<'_, A>,
-        delay: Nanos,
-        timeouts: ElectionTimeouts,
-        judge: &mut Judge<'_>,
-    ) {
+    /// Call this before judging an election timer. The first check of a leader still has the timeouts of its campaign.
+    pub(crate) fn expire_backoff<A: Actor>(&mut self, step: &Step<'_, A>, timeouts: ElectionTimeouts, judge: &Judge<'_>) {
         // With drift, the server's own clock decides when `keep-backoff` ends.
         let has_expired = |since: Time| step.at.since(since) >= timeouts.keeping_time && judge.has_exact_clocks();
         if self.led_since.is_some_and(has_expired) {
             self.spoiled.clear();
         }
+    }
+
+    /// Judges a timer that backs off with the election timer.
+    pub(crate) fn judge_length(&self, delay: Nanos, timeouts: ElectionTimeouts, judge: &mut Judge<'_>) {
         let doublings = if timeouts.has_backoff { self.spoiled.len().min(DOUBLINGS_MAX) } else { 0 };
         let source = format_args!("election-max, and {doublings} spoiled attempts since it last had a leader");
         judge.no_longer(delay, timeouts.max << doublings, source);

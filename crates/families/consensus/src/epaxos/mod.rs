@@ -41,7 +41,6 @@ use quorate::judge;
 use quorate::machine::Request;
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use replica::Replica;
@@ -91,7 +90,9 @@ impl Declaration for Replica {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
+        // A coordinator asks for patience only when a round outlasts `resend`, so the two must grow together.
+        rules.tunes("recovery-timeout", Tuning::ResendInterval);
         rules.never_draw(&[ADAPTIVE_RESEND.name]);
         let outlasts_commit = custom("recovery-timeout above two round trips and three forced writes", |scope| {
             scope.number("recovery-timeout") > usual_time(scope, 2, 3)

@@ -10,7 +10,6 @@ use quorate::retransmission::ADAPTIVE_RESEND;
 pub(super) struct Settings {
     /// Time after which a replica repeats a request that lacks a quorum. It doubles with each repeat, up to 4 times as much. Once a
     /// majority has answered, a replica waits until that repeat for a fast quorum, but not again for a replica that stayed silent.
-    /// With `adaptive-resend`, a replica that has never answered gets up to ten times as long, but at most 1s.
     #[option(default = "200ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     /// Time without news of an uncommitted instance after which the next replica recovers it. The others wait up to twice as long.

@@ -73,7 +73,7 @@ impl Waits {
     pub(super) fn review_own_patience(&mut self, ctx: Ctx<'_, '_>, may_fall: bool) -> bool {
         let resend = ctx.options().resend;
         let heard = ctx.others().iter().filter(|peer| !self.silent.contains(peer));
-        let mut timeouts = Vec::from_iter(heard.map(|peer| self.requests.timeout(ctx, peer, resend)));
+        let mut timeouts = Vec::from_iter(heard.map(|peer| self.requests.patience(ctx, peer, resend)));
         timeouts.compact_sort();
         timeouts.truncate(Quorums::of(ctx.nodes()).fast - 1);
         let needed = timeouts.last().filter(|timeout| **timeout > resend).map_or(0, |timeout| timeout.saturating_mul(2));

@@ -31,6 +31,9 @@ pub enum Mistake {
     /// A proposer waits for one acceptance more than a quorum, if there are that many acceptors.
     #[variant(caught_by = Cost::Delays.name())]
     WaitForExtraAcceptor,
+    /// Every promise restarts the acceptor's election timer, so a candidate that hears nobody keeps the others from campaigning.
+    #[variant(caught_by = Cost::Waits.name())]
+    PostponeEndlessly,
 }
 
 /// With [`Mistake::StateTtl`]: how long an acceptor remembers a proposal, in wall-clock ns.

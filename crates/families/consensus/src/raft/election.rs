@@ -53,7 +53,7 @@ impl Raft {
     /// A voter learns of its removal from the answers to its campaign. A learner never campaigns, so it asks for a pre-vote in
     /// term 0, which nobody grants.
     fn ask_whether_removed(&mut self, ctx: Ctx<'_, '_>) {
-        if self.is_member && self.term > 0 && ctx.options().learners_ask {
+        if self.is_member && self.term > 0 && !ctx.options().has_mistake(Mistake::LearnerNeverAsks) {
             let request = Message::RequestVote { term: 0, last: self.log.last_position(), is_pre_vote: true, is_transfer: false };
             let members = self.configuration.members().map(|server| server.node);
             ctx.multicast(members.chain(std::mem::take(&mut self.known_voters)), request);

@@ -55,9 +55,7 @@ use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
 use quorate::options::OptionRules;
-use quorate::options::conditions::custom;
 use quorate::options::conditions::is_on;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
@@ -193,6 +191,7 @@ impl Declaration for RaftDeclaration {
         "museum/raft-vote-amnesia.toml",
         "museum/raft-vote-no-uptodate.toml",
         "course/booking.toml",
+        "raft/removed-learner.toml",
         "raft/cost-swarm.toml",
         "raft/recovery-cost-swarm.toml",
         "raft/distance-cost-swarm.toml",
@@ -209,10 +208,6 @@ impl Declaration for RaftDeclaration {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, is_on("snapshots"));
         tuning::declare_rules(NETWORK_AND_DISKS, rules);
-        enable_in_schema_2(rules, "learners-ask");
-        // Without it, a removed learner may keep a stale state, so `converges` would not be promised.
-        rules.never_draw(&["learners-ask"]);
-        rules.require("learners-ask", custom("learners, or a change of members", promises::may_have_learners));
         rules.require("reclaim-space", is_on("snapshots"));
         rules.require("keep-backoff", is_on(CANDIDATE_BACKOFF.name));
         // Drawing it would change the runs of existing swarms.

@@ -95,9 +95,6 @@ pub struct Options {
     pub candidate_backoff: bool,
     #[option(field = RECLAIM_SPACE)]
     pub reclaim_space: bool,
-    /// Whether a learner that hears from no leader asks the other members if it was removed. Otherwise it may never find out.
-    #[option(default = false)]
-    pub learners_ask: bool,
     /// How long a server keeps its doubled election timeouts after it has found a leader. That protects a new leader on slow or
     /// lossy links, but the server notices a failure later during this time.
     #[option(default = "0s", range = "0s"..="1h")]
@@ -225,6 +222,10 @@ pub enum Mistake {
     /// A follower keeps its doubled election timeouts although it hears from a leader.
     #[variant(caught_by = Cost::Waits.name())]
     EndlessBackoff,
+    /// A learner that hears from no leader never asks whether it was removed, and so keeps a stale state for ever.
+    #[variant(caught_by = "converges")]
+    #[exempt(worlds = "needs a learner", search = "needs a learner")]
+    LearnerNeverAsks,
 }
 
 impl Options {

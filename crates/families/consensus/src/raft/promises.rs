@@ -5,7 +5,6 @@ use crate::{PROGRESS, reads};
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom, is_on};
 use quorate_engine::fault::Fault;
-use quorate_engine::workload::Access;
 
 pub(super) fn declare(rules: &mut OptionRules) {
     reads::declare_promise(rules);
@@ -17,12 +16,6 @@ pub(super) fn declare(rules: &mut OptionRules) {
     let outpaces_repeats =
         custom("forced writes that are faster than heartbeat", |scope| usual_time(scope, 0, 1) < scope.number("heartbeat"));
     rules.promise(&["no-extra-syncs"], is_on("group-commit").or(is_on("adaptive-resend")).or(outpaces_repeats));
-}
-
-pub(super) fn may_have_learners(scope: &Scope<'_>) -> bool {
-    let has_command = scope.job.workload.iter().any(|operation| operation.ask.access() == Access::Administer);
-    let has_operator = scope.job.setup.populations.iter().any(|population| population.mix.joins | population.mix.leaves > 0);
-    scope.number("learners") > 0.0 || has_command || has_operator || has_fault(scope, loses_disk)
 }
 
 fn loses_disk(fault: &Fault) -> bool {

@@ -71,10 +71,7 @@ impl Observed {
         let reads = self.unanswered_reads.values().filter_map(RepeatAudit::oldest_transmission);
         let has_older_request = reads.chain(self.is_proposing.then_some(self.proposed_at)).any(|sent_at| sent_at < step.at);
         let postpones = std::mem::replace(&mut self.is_retry_armed, true) && has_older_request;
-        audit.judge(
-            Cost::Waits,
-            require(!postpones, "it is running for an earlier request, which keep-retry-timer would prevent"),
-        );
+        audit.judge(Cost::Waits, require(!postpones, "it is running for an earlier request"));
     }
 
     fn follow_leader(&mut self, event: CostEvent<'_, HybridReplica>) {
@@ -106,7 +103,7 @@ impl Model {
                     replica.leader.map(|leader| require(to == leader, format_args!("it knows that {leader} leads"))),
                 );
                 // A timer that keeps running can fire just after a first attempt.
-                let may_be_early = step.options.keep_retry_timer && !step.options.raft.0.adaptive_resend;
+                let may_be_early = !step.options.raft.0.adaptive_resend;
                 if audit.has_exact_clocks() && !may_be_early {
                     audit.judge(Cost::Retries, replica.attempt_times.check(to, step.at, interval, "the proposal"));
                 }
@@ -153,7 +150,7 @@ impl CostModel<HybridReplica> for Model {
             }
             CostEvent::Received(from, Message::TallyRequest(read_number)) => replica.responses.grant((from, *read_number), 1),
             CostEvent::Received(from, &Message::TallyResponse { read_number, .. }) => {
-                replica.unanswered_reads.entry(from).or_default().close(read_number..=read_number, step.at);
+                replica.unanswered_reads.entry(from).or_default().close(read_number..=read_number);
             }
             CostEvent::Sent(to, message) => self.judge_message(step, to, message, audit),
             CostEvent::Fact(&Fact::Proposed(tally)) => {

@@ -79,8 +79,6 @@ impl Declaration for HybridCounter {
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {
         rules.include::<options::Options>();
-        // Drawing it would change the runs of existing swarms.
-        rules.never_draw(&["keep-retry-timer"]);
     }
 
     fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {

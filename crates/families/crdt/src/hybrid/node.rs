@@ -51,7 +51,6 @@ pub struct HybridReplica {
     waiting_readers: Vec<WaitingReader>,
     /// Requests for tallies, by read number. The proposal counts as the request [`PROPOSAL`] to this replica itself.
     resends: Resends<u32>,
-    /// Used only with `keep-retry-timer`.
     retry_timer: ResendTimer,
 }
 
@@ -237,10 +236,10 @@ impl HybridReplica {
 
     fn arm_retry_timer(&mut self, ctx: &mut Ctx<'_>) {
         let interval = ctx.options().retry_interval;
-        if ctx.options().keep_retry_timer {
-            self.retry_timer.arm(ctx, Timer::Retry, interval);
-        } else {
+        if ctx.options().mistake == Some(Mistake::RestartsRetryTimer) {
             ctx.set_timer(Timer::Retry, interval);
+        } else {
+            self.retry_timer.arm(ctx, Timer::Retry, interval);
         }
     }
 

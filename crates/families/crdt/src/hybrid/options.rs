@@ -1,6 +1,7 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
+use quorate::costs::Cost;
 use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
 use quorate_consensus::raft;
@@ -21,10 +22,6 @@ pub struct Options {
     pub read_mode: ReadMode,
     #[option(group)]
     pub raft: RaftOptions,
-    /// If true, a new read or proposal leaves a running `retry` timer alone. If false, it restarts the timer, so frequent
-    /// linearizable reads put off all repeats.
-    #[option(default = false)]
-    pub keep_retry_timer: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -44,6 +41,9 @@ pub enum Mistake {
     #[variant(caught_by = INCREMENTS_KEPT)]
     #[exempt(search = "shows only at the end of a run")]
     ResetLoses,
+    /// Each read and proposal restarts the running retry timer, so frequent linearizable reads put off all repeats.
+    #[variant(caught_by = Cost::Waits.name())]
+    RestartsRetryTimer,
 }
 
 /// The options of the embedded Raft cluster. Scenarios can set only the timeouts; all other Raft options keep their defaults.

@@ -83,7 +83,7 @@ impl CostModel<PaymentNode> for Model {
                     self.records.grant(*request_id);
                 }
             }
-            CostEvent::Received(_, Message::Reply(id, _)) => gateway.unanswered.close(*id..=*id, step.at),
+            CostEvent::Received(_, Message::Reply(id, _)) => gateway.unanswered.close(*id..=*id),
             CostEvent::Sent(to, Message::Forward { request_id, is_retry, .. }) => {
                 audit.judge(Cost::Messages, require(to == LEDGER_NODE, "only the ledger needs it"));
                 match self.first_attempts.spend(request_id, "it has forwarded that request") {

@@ -21,7 +21,6 @@ use node::PaymentNode;
 use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::custom;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionRules, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -79,7 +78,7 @@ impl Declaration for Payments {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.tunes("resend", Tuning::ResendInterval);
         // Nothing else bounds the delay of a copy.
         let remembers =

@@ -4,8 +4,8 @@ use super::super::data::CrdtKind;
 use super::super::types::CrdtConfig;
 use super::recording::Recording;
 use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
+use quorate::options::Tuning;
 use quorate::options::conditions::{Condition, custom, is, is_not};
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Values};
 use quorate::registry::{ClientOperation, Job};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -133,8 +133,8 @@ pub(crate) fn declare_refinements(rules: &mut OptionRules, kind: CrdtKind) {
         });
         rules.require(GROUP_COMMIT.name, has_no_recording);
     }
-    enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
-    enable_in_schema_2(rules, TOLERATE_REORDERING.name);
+    rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
+    rules.tunes(TOLERATE_REORDERING.name, Tuning::Patience);
     for option in ["avoid-back-propagation", "remove-redundancy", ADAPTIVE_RESEND.name, TOLERATE_REORDERING.name] {
         rules.require(option, is("replication", "delta"));
     }

@@ -94,7 +94,7 @@ impl Observed {
             self.budget.grant((from, Purpose::Answer(call)), 1);
         }
         if let Some(call) = message.answered_call() {
-            self.unanswered.entry(from).or_default().close(call..=call, step.at);
+            self.unanswered.entry(from).or_default().close(call..=call);
         }
         match message {
             Message::Forward { key, .. } => self.grant_to_vnodes(step, *key, Purpose::Replicate(*key)),

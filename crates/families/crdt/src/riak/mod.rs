@@ -42,7 +42,6 @@ use node::RiakNode;
 use quorate::history;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::custom;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionRules, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -90,8 +89,8 @@ impl Declaration for RiakCounters {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
         declare_narrower_updates(rules, |job| fewer_copies(job, Self::NAME, "n-val"));
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
-        rules.tunes("interval", Tuning::ResendInterval);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
+        rules.tunes("interval", Tuning::Period);
         // Anti-entropy picks its peer among all nodes, not among the vnodes of a key.
         let vnodes_meet = custom("5 rounds of anti-entropy per node after the last fault and update", |scope| {
             quiet_rounds(scope) >= 5.0 * f64::from(scope.job.setup.nodes)

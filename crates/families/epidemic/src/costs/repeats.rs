@@ -3,13 +3,12 @@
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, Step};
 use quorate::prelude::*;
-use quorate_engine::time::{SECOND, format_duration};
+use quorate_engine::time::format_duration;
 use std::ops::RangeBounds;
 
 /// The unanswered requests of one node to one peer, since the node's last start.
 pub struct RepeatAudit<K> {
     open: ChunkMap<K, Open>,
-    round_trip_min: Nanos,
 }
 
 struct Open {
@@ -20,7 +19,7 @@ struct Open {
 
 impl<K> Default for RepeatAudit<K> {
     fn default() -> RepeatAudit<K> {
-        RepeatAudit { open: ChunkMap::new(), round_trip_min: Nanos::MAX }
+        RepeatAudit { open: ChunkMap::new() }
     }
 }
 
@@ -35,9 +34,8 @@ impl<K: Ord + Copy> RepeatAudit<K> {
     }
 
     /// Notes the answer to these requests.
-    pub fn close(&mut self, keys: impl RangeBounds<K>, at: Time) {
-        for (key, opened_at) in Vec::from_iter(self.open.range(keys).map(|(key, open)| (*key, open.opened_at))) {
-            self.round_trip_min = self.round_trip_min.min(at.since(opened_at));
+    pub fn close(&mut self, keys: impl RangeBounds<K>) {
+        for key in Vec::from_iter(self.open.range(keys).map(|(key, _)| *key)) {
             self.open.remove(&key);
         }
     }
@@ -60,10 +58,7 @@ impl<K: Ord + Copy> RepeatAudit<K> {
         let Some(open) = self.open.get_mut(&key) else {
             return audit.judge(Cost::Messages, Err("it has the answer already".to_string()));
         };
-        let timeout = if A::adapts_resends(step.options) {
-            // An estimate starts from the initial timeout, and no sample takes it below the fastest answer.
-            interval.saturating_mul(10).min(SECOND).min(self.round_trip_min).max(interval)
-        } else if open.is_repeated {
+        let timeout = if A::adapts_resends(step.options) || open.is_repeated {
             interval
         } else {
             0 // Requests share the timer, so its first tick can come at any time.

@@ -71,9 +71,7 @@ impl CostModel<Node> for Model {
                     node.sources.insert(entry.id, from);
                 }
             }
-            CostEvent::Received(from, Message::Ack { id, .. }) => {
-                node.unacknowledged.entry(from).or_default().close(*id..=*id, step.at)
-            }
+            CostEvent::Received(from, Message::Ack { id, .. }) => node.unacknowledged.entry(from).or_default().close(*id..=*id),
             CostEvent::Sent(to, message @ Message::Flood { entry, .. }) => {
                 audit.judge(Cost::Messages, self.neighbours.check(step, to));
                 audit.judge(Cost::Bytes, at_most(message.wire_len(), 21, "bytes"));

@@ -16,7 +16,6 @@ pub(crate) mod options;
 use node::Node;
 use quorate::objects::broadcast::Broadcast;
 use quorate::options::OptionRules;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -46,7 +45,7 @@ impl Declaration for Flooding {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.tunes("resend", Tuning::ResendInterval);
         rules.allow_any_topology();
     }

@@ -6,7 +6,7 @@ use quorate::prelude::*;
 #[derive(Clone, Debug, Options)]
 pub(crate) struct Options {
     /// Time between two calls of a member to a random peer. Requests without an answer are repeated as often.
-    #[option(default = "200ms", range = "1ms"..="1h", tunes = ResendInterval)]
+    #[option(default = "200ms", range = "1ms"..="1h", tunes = Period)]
     pub(super) interval: Nanos,
     /// The number of plans that a writer's cleanup keeps, counting back from its own.
     #[option(default = 2, range = 1..=1_048_576)]

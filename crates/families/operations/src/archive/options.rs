@@ -41,7 +41,7 @@ pub(crate) struct Options {
     #[option(default = exponential("5s"), when = above("rot-count", 0))]
     pub(super) rot_every: RandomDuration,
     /// Time between repetitions of a message that has no answer.
-    #[option(default = "200ms", range = "1ms"..="24h", tunes = ResendInterval)]
+    #[option(default = "200ms", range = "1ms"..="24h", tunes = Period)]
     pub(super) interval: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

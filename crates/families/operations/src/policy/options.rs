@@ -57,7 +57,7 @@ pub(crate) struct Settings {
     #[option(default = 0.0, range = 0.0..=1.0)]
     pub(super) background_errors: f64,
     /// Time between the leader's polls during a rollout, and between repetitions of a request to the leader.
-    #[option(default = "200ms", range = "1ms"..="24h", tunes = ResendInterval)]
+    #[option(default = "200ms", range = "1ms"..="24h", tunes = Period)]
     pub(super) interval: Nanos,
     /// After this time without an answer from the leader, a node refuses an operation, or stops forwarding a change.
     #[option(default = "5s", range = "1ms"..="24h", tunes = Timeout)]

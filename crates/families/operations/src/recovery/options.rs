@@ -30,7 +30,7 @@ pub(crate) struct Options {
     #[option(default = 2, range = 1..=1_000, when = is("placement", "copysets"))]
     pub(super) scatter_width: u32,
     /// Time between heartbeats, between the controller's inspections, and between shipments of the log.
-    #[option(default = "200ms", range = "1ms"..="24h", tunes = ResendInterval)]
+    #[option(default = "200ms", range = "1ms"..="24h", tunes = Period)]
     pub(super) interval: Nanos,
     /// The controller suspects a server after this time without a heartbeat.
     #[option(default = "1s", range = "2ms"..="8760h", when = is_not("strategy", "restart").or(is_off("fencing")))]

@@ -136,10 +136,10 @@ impl Process {
 
     /// An agreed number also waits for nodes that are down, which would make the links seem slow for long after. Without faults, it
     /// takes at most two of this node's slowest round trips.
-    fn outlasts_agreement(&self, ctx: &mut Ctx<'_>, waited: u64) -> bool {
+    fn outlasts_agreement(&self, ctx: &Ctx<'_>, waited: u64) -> bool {
         let least = ctx.options().resend_interval;
-        let unmeasured = Resends::<MessageId>::default().timeout(ctx, ctx.node(), least);
-        waited >= unmeasured && ctx.others().iter().all(|peer| waited >= 2 * self.copies.timeout(ctx, peer, least))
+        let unmeasured = Resends::<MessageId>::default().patience(ctx, ctx.node(), least);
+        waited >= unmeasured && ctx.others().iter().all(|peer| waited >= 2 * self.copies.patience(ctx, peer, least))
     }
 
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {

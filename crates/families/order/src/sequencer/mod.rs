@@ -55,7 +55,6 @@ use placement::Placement;
 use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionError, OptionRules, Options as _};
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
@@ -69,8 +68,8 @@ pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChann
 
 fn declare_waits(rules: &mut OptionRules) {
     resending::declare(rules, "resend");
-    rules.tunes("heartbeat", Tuning::ResendInterval);
-    enable_in_schema_2(rules, TOLERATE_REORDERING.name);
+    rules.tunes("heartbeat", Tuning::Period);
+    rules.tunes(TOLERATE_REORDERING.name, Tuning::Patience);
     declare_candidate_backoff(rules);
     rules.require(CANDIDATE_BACKOFF.name, is("takeover", "quorum"));
 }

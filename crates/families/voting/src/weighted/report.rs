@@ -10,7 +10,6 @@ use quorate::judge::{lost_disk, overdue};
 use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom};
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -54,7 +53,7 @@ impl Declaration for Voter {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         let no_fork =
             custom("an attacker with less weight than 2 quorum - 1", |scope| attacker_is_below(scope, Weights::overlap));
         let no_quorum = custom("an attacker without a quorum", |scope| attacker_is_below(scope, |weights| weights.quorum));

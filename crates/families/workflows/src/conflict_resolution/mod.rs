@@ -37,7 +37,6 @@ pub(crate) use options::Mistake;
 use quorate::assumptions::long_messages;
 use quorate::options::OptionRules;
 use quorate::options::conditions::is_any;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -75,7 +74,7 @@ impl Declaration for Node {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.assume(intact_disks());
         // A document travels as one message.
         rules.promise(&["sites-agree"], long_messages());

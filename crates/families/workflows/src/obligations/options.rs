@@ -15,7 +15,7 @@ pub(crate) struct Settings {
     #[option(default = "2s")]
     pub grace: Nanos,
     /// How long the registry waits for a confirmation, from the due time on, before it tries the next worker.
-    #[option(default = "500ms", tunes = ResendInterval)]
+    #[option(default = "500ms", tunes = Period)]
     pub visibility_timeout: Nanos,
     /// How often that wait doubles once an obligation is escalated, for the work and for the escalation.
     #[option(default = 3, range = 0..=20)]

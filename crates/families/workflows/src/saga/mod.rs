@@ -23,7 +23,6 @@ pub(crate) use options::Mistake;
 use options::{Content, Settings};
 use quorate::options::OptionRules;
 use quorate::options::conditions::is_on;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use steps::{Sagas, Steps};
@@ -84,7 +83,7 @@ impl Declaration for SagaNode {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.assume(intact_disks());
         rules.promise(&["read-committed", "read-atomic", "strict-serializable"], is_on("semantic-locks"));
     }

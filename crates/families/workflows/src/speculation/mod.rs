@@ -24,7 +24,6 @@ use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
 use quorate::options::OptionRules;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -47,13 +46,16 @@ impl Declaration for Node {
         &[(Cases::Answers, &["serial-commits"]), (Cases::Messages(&["commit", "locked", "found"]), &["versions-true"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const UNTARGETED_EVENTS: &'static [&'static str] = &["release"];
-    const SCENARIOS: &'static [&'static str] =
-        &["workflows/speculation-rollback.toml", "workflows/speculation-hot-keys.toml", "workflows/speculation-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "workflows/speculation-rollback.toml",
+        "workflows/speculation-hot-keys.toml",
+        "workflows/speculation-lost-locks.toml",
+        "workflows/speculation-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
-        enable_in_schema_2(rules, "release-locks");
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         rules.assume(intact_disks());
     }
 

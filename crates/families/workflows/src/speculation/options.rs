@@ -1,6 +1,7 @@
 //! The options and planted mistakes of `speculation`.
 
 use super::report::SERIAL_COMMITS;
+use quorate::liveness::LONGEST_GAP;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -32,10 +33,6 @@ pub(crate) struct Settings {
     pub resend_doublings: u32,
     #[option(field = ADAPTIVE_RESEND)]
     pub adaptive_resend: bool,
-    /// Whether a worker returns the lock of a transaction that it has lost in a crash. Otherwise each such transaction blocks its
-    /// key for lock-timeout.
-    #[option(default = false)]
-    pub release_locks: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -73,4 +70,7 @@ pub(crate) enum Mistake {
     /// The store confirms a commit that is not on its disk yet.
     #[variant(caught_by = "durable-promises")]
     ConfirmsBeforeSync,
+    /// A restarted worker keeps the locks of the transactions that it has lost, so each of them blocks its key for lock-timeout.
+    #[variant(caught_by = LONGEST_GAP)]
+    KeepsLostLocks,
 }

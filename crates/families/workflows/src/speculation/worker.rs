@@ -91,7 +91,7 @@ impl Worker {
 
     pub(super) fn handle_locked(&mut self, ctx: &mut Ctx<'_>, operation: OpId, mut state: Versioned) {
         let Some(transaction) = self.transactions.get_mut(&operation) else {
-            if ctx.options().release_locks {
+            if ctx.options().mistake != Some(Mistake::KeepsLostLocks) {
                 ctx.send(STORE, Message::Release { operation });
             }
             return;

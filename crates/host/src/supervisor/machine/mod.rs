@@ -40,6 +40,7 @@ use crate::{Clocks, CountingLoops, FileTimes, Launch, MachineLaunch, Next, Packe
 /// What the programs of a machine share.
 pub(super) struct Devices {
     pub(super) hosting: Hosting,
+    pub(super) has_network: bool,
     /// Whether a program has used inotify.
     pub(super) has_watches: Cell<bool>,
     pub(super) name: String,
@@ -108,6 +109,7 @@ impl Machine {
         network.shares_idle_addresses = hosting.portable.is_some();
         let devices = Rc::new(Devices {
             hosting: hosting.clone(),
+            has_network: launch.has_network,
             has_watches: Cell::default(),
             name,
             user: Cell::new(User::implied()),

@@ -18,7 +18,7 @@ use quorate_engine::collections::ChunkSet;
 use quorate_scenario::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
 use quorate_scenario::text::error::{Errors, ParseResult, Problem, Problems};
 use quorate_scenario::text::file_kind::{is_comparison, is_table_syntax};
-use quorate_scenario::text::scenario::{parse_name, parse_schema};
+use quorate_scenario::text::scenario::{check_schema, parse_name};
 use quorate_scenario::text::schema::{COMPARISON, MUSEUM, TABLE};
 use quorate_scenario::text::spanned_value::SpannedValue;
 use quorate_scenario::text::tree::{Content, SyntaxNode};
@@ -80,7 +80,7 @@ impl UnparsedValue {
     }
 }
 
-const EMPTY_TABLE: &str = "the file is empty; a table needs schema, name, summary, source, [[columns]] and [[rows]]";
+const EMPTY_TABLE: &str = "the file is empty; a table needs name, summary, source, [[columns]] and [[rows]]";
 
 /// Parses a table file.
 ///
@@ -116,7 +116,7 @@ pub fn is_table(source: &Source<'_>) -> bool {
 }
 
 fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> Option<Table> {
-    problems.record(parse_schema(root));
+    problems.record(check_schema(root));
     let name = problems.record(parse_name(root, "a table"));
     let summary = problems.record(root.require("summary").and_then(|value| non_empty_text(&value)));
     let source = problems.record(root.require("source").and_then(|value| non_empty_text(&value)));

@@ -1,7 +1,7 @@
 //! The lines of the short report that only runs of real programs have: the figures that Maelstrom reports.
 
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::fault::{Fault, UnsyncedTail};
+use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
@@ -73,7 +73,7 @@ pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<
     let lost_changes = value_of("disk.records_lost").filter(|count| *count > 0.0);
     let disks = lost_changes.map(|count| ("Disks", format!("crashes lost {}", count_with_noun(count as u64, "unsynced change"))));
     let disks =
-        disks.or_else(|| has_idle_tail(plan).then(|| ("Disks", "crashes tear nothing without machines = true".to_string())));
+        disks.or_else(|| keeps_unsynced_files(plan).then(|| ("Disks", "in real time, crashes lose no written data".to_string())));
     let unread = value_of("crashes.unread").filter(|count| *count > 0.0).map(|count| {
         let remedy = "read more, use more keys, or raise max-writes-per-key";
         (
@@ -100,13 +100,10 @@ pub(super) fn course_facts(plan: &Plan, outcome: &Outcome) -> Vec<(&'static str,
     end.into_iter().chain(changes).collect()
 }
 
-/// Whether the scenario asks for torn writes, although its programs write to real folders.
-fn has_idle_tail(plan: &Plan) -> bool {
-    let is_torn = |entry: &FaultEntry| matches!(entry.action, FaultAction::Single(Fault::Crash(_, UnsyncedTail::Torn)));
-    plan.faults.iter().any(is_torn)
-        && !plan.options.flag("machines")
-        && servers(plan).is_empty()
-        && plan.integration_tests().is_empty()
+/// Whether the scenario crashes programs that write to real folders.
+fn keeps_unsynced_files(plan: &Plan) -> bool {
+    let is_crash = |entry: &FaultEntry| matches!(entry.action, FaultAction::Single(Fault::Crash(..)));
+    plan.options.flag(quorate_harness::hosted::REAL_TIME) && plan.faults.iter().any(is_crash)
 }
 
 /// Fewer requests could be half as many by chance.

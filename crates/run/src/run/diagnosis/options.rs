@@ -2,9 +2,8 @@
 
 use super::Diagnosis;
 use quorate_engine::Nanos;
-use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::tuning::tunings;
-use quorate_harness::options::{IdleOption, OptionValue, Tuning, Values};
+use quorate_harness::options::{IdleOption, OptionValue, Tuning};
 use quorate_scenario::numbers::format_nanos;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::resolved::layout::option_text;
@@ -42,9 +41,11 @@ impl<'p> TunedOptions<'p> {
     }
 
     fn with(&self, tuning: Tuning) -> impl Iterator<Item = (&'static str, &OptionValue)> {
-        let is_declared = tunings(self.plan.protocol.rules()).iter().any(|(_, declared)| *declared == tuning);
+        // A period paces repeats, so it explains the same symptoms as a resend interval.
+        let is_meant = move |declared| declared == tuning || (declared, tuning) == (Tuning::Period, Tuning::ResendInterval);
+        let is_declared = tunings(self.plan.protocol.rules()).iter().any(|(_, declared)| is_meant(*declared));
         let values: &[_] = if is_declared { self.values.get_or_init(|| self.find_values()) } else { &[] };
-        values.iter().filter(move |(_, declared, _)| *declared == tuning).map(|(path, _, value)| (*path, value))
+        values.iter().filter(move |(_, declared, _)| is_meant(*declared)).map(|(path, _, value)| (*path, value))
     }
 
     fn applies(&self, path: &str) -> bool {
@@ -80,7 +81,8 @@ impl<'p> TunedOptions<'p> {
     }
 
     pub(super) fn is_changed(&self, path: &str) -> bool {
-        self.plan.options_of(self.seed).get(path) != Values::defaults(self.plan.protocol.options).get(path)
+        let field = self.plan.protocol.options.iter().find(|field| field.name == path);
+        self.plan.options_of(self.seed).get(path) != field.map(|field| self.plan.option_default(field))
     }
 
     fn key(&self, path: &str) -> String {
@@ -93,13 +95,8 @@ impl<'p> TunedOptions<'p> {
 
     /// The settings of this kind that the run lacks, as keys and values.
     pub(super) fn cures(&self, cure: Tuning) -> Vec<(String, String)> {
-        let on = OptionValue::Flag(true);
-        let lacking = self.with(cure).filter_map(|(path, value)| {
-            let is_flag = matches!(value, OptionValue::Flag(_));
-            let better = Schema::LATEST.improved_default(self.plan.protocol.rules(), path).or(is_flag.then_some(&on))?;
-            (better != value && self.applies(path)).then(|| (self.key(path), option_text(better)))
-        });
-        lacking.collect()
+        let lacking = self.with(cure).filter(|(path, value)| **value == OptionValue::Flag(false) && self.applies(path));
+        lacking.map(|(path, _)| (self.key(path), true.to_string())).collect()
     }
 
     pub(super) fn with_cure(&self, cure: Tuning, mut diagnosis: Diagnosis) -> Diagnosis {

@@ -28,8 +28,8 @@ enum Marks {
 }
 
 impl NumberFormat {
-    /// Infers the format from all numbers of a table. If they leave the meaning of a mark open, it is a decimal mark with a
-    /// warning, or an error where the separator or another number speaks against that.
+    /// Infers the format from all numbers of a table. If they leave the meaning of a mark open, that is an error or an
+    /// [ambiguity](Diagnostic::is_ambiguity).
     pub fn detect<'c, 'a: 'c>(
         cells: impl Iterator<Item = &'c Cell<'a>>,
         separator: Option<char>,
@@ -80,7 +80,8 @@ impl<'a> MarkExamples<'a> {
             let groups_thousands = example(Marks::Thousands(mark)).is_some();
             let other_is_decimal = example(Marks::Decimal(other)).is_some();
             let (whole, fraction) = (cell.text.replace(mark, ""), with_fourth_decimal(cell.text, mark));
-            let advice = format!("write {whole} or {fraction}");
+            let problem = format!("{} is ambiguous: \"{mark}\" may mark thousands or decimals", quoted(cell.text));
+            let problem = cell.diagnostic(format!("{problem}; write {whole} or {fraction}"));
             let is_doubtful = match (is_decimal, groups_thousands, other_is_decimal) {
                 (true, false, _) => other_is_decimal,
                 (false, true, _) => {
@@ -90,14 +91,10 @@ impl<'a> MarkExamples<'a> {
                 // Where 850 stands beside 1.250, the point may group thousands.
                 (false, false, false) if mark == '.' => separator == Some(';') || separator != Some(',') && self.has_hundreds,
                 (false, false, false) if separator.is_some_and(|separator| separator != ',') => true,
-                _ => {
-                    let problem = format!("{} is ambiguous: \"{mark}\" may mark thousands or decimals", quoted(cell.text));
-                    return Err(cell.diagnostic(format!("{problem}; {advice}")));
-                }
+                _ => return Err(problem),
             };
             if is_doubtful {
-                let reading = format!("{} is ambiguous, and is read with \"{mark}\" as its decimal mark", quoted(cell.text));
-                warnings.push(cell.diagnostic(format!("{reading}, not as {whole}; {advice}")));
+                warnings.push(Diagnostic { is_ambiguity: true, ..problem });
             }
         }
         Ok(NumberFormat { thousands_mark })

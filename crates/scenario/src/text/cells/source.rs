@@ -30,7 +30,8 @@ impl<'a> SpannedValue<'a> {
     ) -> ParseResult<T> {
         let is_strict = keys.optional(STRICT, SpannedValue::boolean)?;
         let file = self.included_up_to(bytes_max)?;
-        let ((content, reading), skipped) = file.parse(|text, warnings| read_sheet(text, is_strict, warnings, read))?;
+        let ((content, reading), skipped) =
+            file.parse(|text, warnings| self.read_unambiguous(text, is_strict, warnings, read))?;
         self.note_data_file(self.text().ok(), skipped, reading);
         Ok(content)
     }
@@ -48,10 +49,24 @@ impl<'a> SpannedValue<'a> {
         let locate = |found: Diagnostic| format!("line {}: {}", line_column(text.as_bytes(), found.span.start).0, found.message);
         let mut warnings = Vec::new();
         let ((content, reading), skipped) =
-            read_sheet(text, is_strict, &mut warnings, read).map_err(|error| self.problem(locate(error)))?;
+            self.read_unambiguous(text, is_strict, &mut warnings, read).map_err(|error| self.problem(locate(error)))?;
         warnings.into_iter().for_each(|warning| self.warn(&locate(warning)));
         self.note_data_file(None, skipped, reading);
         Ok(content)
+    }
+
+    /// Refuses a number that has two readings, unless the scenario describes past runs.
+    fn read_unambiguous<T>(
+        &self,
+        text: &'a str,
+        is_strict: Option<bool>,
+        warnings: &mut Vec<Diagnostic>,
+        read: impl FnMut(Sheet<'a>, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>,
+    ) -> Result<(T, Skipped), Diagnostic> {
+        let content = read_sheet(text, is_strict, warnings, read)?;
+        let ambiguity = warnings.iter().find(|warning| warning.is_ambiguity).cloned();
+        warnings.retain(|warning| !warning.is_ambiguity);
+        ambiguity.filter(|_| !self.context.is_stored).map_or(Ok(content), Err)
     }
 
     fn note_data_file(&self, path: Option<&str>, skipped: Skipped, reading: Reading) {

@@ -188,7 +188,6 @@ mod tests {
             parameters,
             files,
             registry: &quorate_harness::registry::Registry::new(),
-            schema: quorate_harness::options::schemas::Schema::default(),
             warnings: &Default::default(),
             data_files: &Default::default(),
             bodies: &[],

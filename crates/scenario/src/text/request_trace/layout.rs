@@ -92,7 +92,7 @@ impl TraceChoices {
                 words.push((word.to_string(), meaning));
             }
         }
-        let states_guess = trace.get(GUESS.key.name).is_some();
+        let states_guess = trace.states(GUESS.key.name);
         Ok(TraceChoices { columns, words, is_timed, may_guess: GUESS.read(trace)?, states_guess })
     }
 

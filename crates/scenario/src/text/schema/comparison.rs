@@ -5,7 +5,7 @@ use super::{Key, ValueShape, key, types};
 
 /// The top level of a comparison.
 pub const COMPARISON: &[Key] = &[
-    key("schema", types::FORMAT_VERSION, "Version of the file format. Each scenario keeps its own.").required(),
+    key("schema", types::FORMAT_VERSION, "Version of the file format, which changes nothing in a table. Default: 2."),
     key("name", types::NAME, "Name of the table, used in commands and file names.").required(),
     key("summary", types::TEXT, "What the table compares, in one sentence.").required(),
     key("source", types::TEXT, "Source of the claims, such as a paper.").required(),

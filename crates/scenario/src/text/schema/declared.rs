@@ -1,9 +1,7 @@
 //! Declares a key with its type and its default, from which its help, its parser and its writer follow.
 
-use super::improved::{ImprovedKey, improved_default};
 use super::{Key, codecs::Codec};
 use crate::text::{error::ParseResult, json::tree_of, spanned_value::SpannedValue, tree, with_empty_context};
-use quorate_harness::options::schemas::Schema;
 use serde_json::Value;
 
 /// A key whose value has the type `V`.
@@ -41,33 +39,11 @@ impl<V> Declared<V> {
         Declared { hides_default: true, ..self }
     }
 
-    /// Gives the key another default in schema 2. List the key in `IMPROVED_KEYS`.
-    pub(super) const fn in_schema_2(self, new: &'static str) -> Declared<V> {
-        Declared { key: Key { default_in_schema_2: Some(new), ..self.key }, ..self }
-    }
-
-    pub(super) const fn improved_in(&self, table: &'static [&'static str]) -> ImprovedKey {
-        let old = self.default.expect("only a key with a default can get another");
-        let new = self.key.default_in_schema_2.expect("the key has another default in schema 2");
-        ImprovedKey { key: self.key, table, old, new, hides_old: self.hides_default }
-    }
-
-    fn is_improved(&self) -> bool {
-        improved_default(&self.key, Schema::LATEST).is_some()
-    }
-
-    /// Panics unless the key has the same default in every schema.
     pub(crate) fn default(&self) -> V {
-        assert!(!self.is_improved(), "the default of {} depends on the schema", self.key.name);
-        self.default_in(Schema::LATEST)
-    }
-
-    fn default_in(&self, schema: Schema) -> V {
-        let text = improved_default(&self.key, schema).or(self.default);
-        let node = text.and_then(|text| match text {
+        let node = self.default.and_then(|text| match text {
             // Most defaults are one of these, and the parser of TOML takes long to start.
             "0" => tree_of(0.into(), &mut 0).ok(),
-            "false" => tree_of(false.into(), &mut 0).ok(),
+            "false" | "true" => tree_of((text == "true").into(), &mut 0).ok(),
             _ => tree::parse_value(text, "").ok()?.ok(),
         });
         let value = node.and_then(|node| with_empty_context(&node, self.codec.read).ok());
@@ -77,9 +53,7 @@ impl<V> Declared<V> {
     /// Reads a key that is required or has a default.
     pub(crate) fn read(&self, table: &SpannedValue<'_>) -> ParseResult<V> {
         match self.default {
-            Some(_) => {
-                Ok(table.optional(self.key.name, self.codec.read)?.unwrap_or_else(|| self.default_in(table.context.schema)))
-            }
+            Some(_) => Ok(table.optional(self.key.name, self.codec.read)?.unwrap_or_else(|| self.default())),
             None => (self.codec.read)(&table.require(self.key.name)?),
         }
     }
@@ -87,8 +61,7 @@ impl<V> Declared<V> {
     /// Stores the key's value, or else its default, in a `V` or an `Option<V>`.
     pub(super) fn read_into(&self, table: &SpannedValue<'_>, place: Option<&mut impl From<V>>) -> ParseResult<()> {
         let value = table.optional(self.key.name, self.codec.read)?;
-        if let (Some(place), Some(value)) = (place, value.or_else(|| self.default.map(|_| self.default_in(table.context.schema))))
-        {
+        if let (Some(place), Some(value)) = (place, value.or_else(|| self.default.map(|_| self.default()))) {
             *place = value.into();
         }
         Ok(())
@@ -96,7 +69,7 @@ impl<V> Declared<V> {
 
     /// Returns `None` if resolved scenarios omit the key.
     pub(crate) fn write(&self, value: Option<&V>) -> Option<Value> {
-        let is_hidden = |json: &Value| self.hides_default && !self.is_improved() && *json == (self.codec.write)(&self.default());
+        let is_hidden = |json: &Value| self.hides_default && *json == (self.codec.write)(&self.default());
         value.map(self.codec.write).filter(|json| !json.is_null() && !is_hidden(json))
     }
 }

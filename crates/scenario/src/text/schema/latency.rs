@@ -2,7 +2,7 @@
 
 use super::codecs::codec;
 use super::declared::{Declared, optional};
-use super::{Key, ValueShape, improved::ImprovedKey, key, types};
+use super::{Key, ValueShape, key, types};
 use crate::text::samples::parse_round_trip;
 
 /// The table form of a latency. A latency can also be a plain duration.
@@ -51,9 +51,8 @@ const EMPIRICAL: &[Key] = &[
     super::outages::STRICT,
 ];
 pub(crate) const ROUND_TRIP: Declared<Option<bool>> =
-    defaulted!("round-trip", codec(types::FLAG_OR_AUTO, parse_round_trip, |flag| flag.map_or("auto".into(), Into::into)), false,
-        "Whether the file has round trips, which are halved. \"auto\": in [network], if the header says so. The output of ping is \"auto\" unless this key is set.").in_schema_2("\"auto\"");
-pub(super) const HALVED_ROUND_TRIPS: ImprovedKey = ROUND_TRIP.improved_in(&["network", "latency", "empirical"]);
+    defaulted!("round-trip", codec(types::FLAG_OR_AUTO, parse_round_trip, |flag| flag.map_or("auto".into(), Into::into)), "auto",
+        "Whether the file has round trips, which are halved. \"auto\": in [network], if the header says so, or if the file is the output of ping.");
 static SHIFTED: [Key; 2] = [key("by", types::DURATION, "The constant to add.").required(), nested_latency()];
 static TRUNCATED: [Key; 3] = [
     key("low", types::DURATION, "Lower bound. Default: none."),

@@ -39,7 +39,6 @@ pub mod types;
 #[rustfmt::skip]
 pub mod workload;
 pub mod help;
-pub mod improved;
 
 pub use comparison::COMPARISON;
 pub use faults::{BEHAVIOUR, FAULT, WHEN};
@@ -62,8 +61,6 @@ pub struct Key {
     pub takes: types::Type,
     /// The help text. Ends with ` Default: …` if the key has a default.
     pub doc: &'static str,
-    /// Replaces the default in `doc`, as a scenario would write it.
-    pub default_in_schema_2: Option<&'static str>,
 }
 
 /// The shape of the value under a key.
@@ -91,7 +88,7 @@ pub enum ValueShape {
 
 /// Declares an optional key with a plain value. The builder methods of [`Key`] make the key required or change its shape.
 pub(super) const fn key(name: &'static str, takes: types::Type, doc: &'static str) -> Key {
-    Key { name, required: false, shape: ValueShape::Value, takes, doc, default_in_schema_2: None }
+    Key { name, required: false, shape: ValueShape::Value, takes, doc }
 }
 
 impl Key {
@@ -142,7 +139,13 @@ pub fn needs_percent_sign(path: &str) -> bool {
 pub(crate) const PLANNED: &[(&str, &str)] = &[("", "monitors")];
 
 /// The paths of keys that stored files may set, and that no longer have an effect.
-pub(crate) const RETIRED: &[&str] = &["ci.gate"];
+pub(crate) const RETIRED: &[&str] = &[
+    "ci.gate",
+    "protocol.hybrid-counter.keep-retry-timer",
+    "protocol.multi-paxos.postpone-once",
+    "protocol.raft.learners-ask",
+    "protocol.speculation.release-locks",
+];
 
 /// Keys that users often try but that do not exist, as `(table kind, key, advice)`.
 const ALTERNATIVES: &[(&str, &str, &str)] = &[

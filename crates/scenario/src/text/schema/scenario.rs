@@ -14,7 +14,7 @@ use quorate_engine::time::format_signed_duration;
 /// The top-level keys of a scenario.
 pub const SCENARIO: &[Key] = TOP_LEVEL.keys;
 pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
-    key("schema", types::FORMAT_VERSION, "Version of the defaults. Both versions have the same keys. Write 2 in a new file.").required(),
+    key("schema", types::FORMAT_VERSION, "Version of the file. With 1, a few omitted keys keep the values of early versions of quorate. Default: 2."),
     key("name", types::NAME, "Name of the scenario, used in reports and file names.").required(),
     optional("summary", TEXT, "What happens in the scenario, in one sentence.") => .summary,
     optional("teaches", TEXT, "What students can learn from the scenario.") => .teaches,

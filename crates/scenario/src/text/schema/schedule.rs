@@ -4,6 +4,7 @@ use super::{Key, key, types};
 
 pub(super) const SCHEDULE: &[Key] = &[
     key("digest", types::TEXT, "Digest of the recorded run. `quorate replay` checks that it gets the same digest."),
+    key("version", types::TEXT, "Version of quorate that recorded the run. It tells `quorate replay` which corrections came later."),
     key("messages", types::table("[[schedule.messages]]"), "Delay or loss of individual messages. All other messages cross the network as usual.").tables(MESSAGES),
     key("choices", types::table("[[schedule.choices]]"), "Random choices of replicas, as whole numbers.").tables(DRAWS),
     key("timers", types::table("[[schedule.timers]]"), "Durations of randomised timers.").tables(DRAWS),

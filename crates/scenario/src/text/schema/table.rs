@@ -4,7 +4,7 @@ use super::{Key, ValueShape, key, types};
 
 /// The top level of a table file.
 pub const TABLE: &[Key] = &[
-    key("schema", types::FORMAT_VERSION, "Version of the file format. Each scenario keeps its own.").required(),
+    key("schema", types::FORMAT_VERSION, "Version of the file format, which changes nothing in a table. Default: 2."),
     key("name", types::NAME, "Name of the table, used in commands and file names.").required(),
     key("summary", types::TEXT, "What the table compares, in one sentence.").required(),
     key("source", types::TEXT, "The publication (authors, title, year, figure or section), or the common claim in words.").required(),
@@ -19,7 +19,7 @@ pub const TABLE: &[Key] = &[
 
 /// The top level of a museum, which is a table file with `bugs` in place of columns and rows.
 pub const MUSEUM: &[Key] = &[
-    key("schema", types::FORMAT_VERSION, "Version of the file format. Each scenario keeps its own.").required(),
+    key("schema", types::FORMAT_VERSION, "Version of the file format, which changes nothing in a table. Default: 2."),
     key("name", types::NAME, "Name of the museum, used in commands and file names.").required(),
     key("summary", types::TEXT, "What the museum shows, in one sentence.").required(),
     key("source", types::TEXT, "Publications that the bugs come from.").required(),

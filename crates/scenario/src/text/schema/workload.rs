@@ -2,7 +2,7 @@
 
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, ValueShape, improved::ImprovedKey, key, outages::{DATE_ORDER, STRICT}, section::Section, types};
+use super::{Key, ValueShape, key, outages::{DATE_ORDER, STRICT}, section::Section, types};
 use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
 use crate::text::settings::parse_value_size;
 use quorate_engine::setup::Settings;
@@ -35,9 +35,8 @@ pub(crate) const WORKLOAD: Section<(), Settings> = section![
     ; writes_after: ("value-size", "")
 ];
 
-pub(crate) const FRESH_ELEMENTS: Declared<bool> = defaulted!("fresh-elements", FLAG, false,
-    "For a set: whether operations without `key` or `keys` add a fresh element each time, and read and remove those. Otherwise all use the element 0.").in_schema_2("true");
-pub(super) const FRESH_ADDITIONS: ImprovedKey = FRESH_ELEMENTS.improved_in(&["workload"]);
+pub(crate) const FRESH_ELEMENTS: Declared<bool> = defaulted!("fresh-elements", FLAG, true,
+    "For a set: whether operations without `key` or `keys` add a fresh element each time, and read and remove those. Otherwise all use the element 0.");
 
 const UPDATES: &[Key] = &[
     AT, FROM, COUNT, EVERY,
@@ -202,9 +201,8 @@ const TRACE: &[Key] = &[
         "Recorded time at which the replay starts. Earlier rows are left out. Default: zero, or the first time if that is a minute or more."),
     key("digest", types::TEXT, "Digest that the rows must have. quorate writes it where it refers to the file of a long trace."),
 ];
-pub(crate) const GUESS: Declared<bool> = defaulted!("guess", FLAG, false,
-    "Whether headers such as op_name and block_id choose columns, and numbers such as 45355.4166782407 are a spreadsheet's dates. Unless this key is set, a trace without a usual name for its times is guessed.").in_schema_2("true");
-pub(super) const GUESSED_COLUMNS: ImprovedKey = GUESS.improved_in(&["workload", "clients", "trace"]);
+pub(crate) const GUESS: Declared<bool> = defaulted!("guess", FLAG, true,
+    "Whether headers such as op_name and block_id choose columns, and numbers such as 45355.4166782407 are a spreadsheet's dates.");
 
 const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\" }", RetryPolicy {
     attempts: required("attempts", integer!(2..=10_000), "Maximum number of attempts, including the first: at least 2."),
@@ -212,11 +210,9 @@ const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\
     backoff: defaulted!("backoff", codec(types::BACKOFF, parse_backoff, |backoff| BACKOFF.write(backoff).into()).or_table(BACKOFF.keys), "0s",
         "Time to wait before a retry."),
     use_next_replica: defaulted!("elsewhere", FLAG, false, "Whether to retry at the next replica instead of the same one."),
-    retry_refused: REFUSALS,
+    retry_refused: defaulted!("refusals", FLAG, true, "Whether to retry refused operations as well."),
     ; budget: optional("budget", PROBABILITY, "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
 });
-const REFUSALS: Declared<bool> = defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well.").in_schema_2("true");
-pub(super) const RETRIED_REFUSALS: ImprovedKey = REFUSALS.improved_in(&["workload", "clients", "retries"]);
 
 pub(crate) const BACKOFF: Section<Backoff> = section![
     required("first", DURATION, "Time to wait before the second attempt.") => .initial,

@@ -84,7 +84,7 @@ impl Token<'_> {
     }
 
     fn error(&self, message: impl Into<String>) -> Diagnostic {
-        Diagnostic { span: self.span.clone(), message: message.into() }
+        Diagnostic::new(self.span.clone(), message)
     }
 }
 

@@ -107,7 +107,7 @@ fn comparison_file(requirements: &Requirements) -> String {
         _ => String::new(),
     };
     format!(
-        r#"schema = 1
+        r#"schema = 2
 name = "advice"
 summary = "The alternatives for one operation."
 source = "quorate advise"

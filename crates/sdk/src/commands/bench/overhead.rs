@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::time::Instant;
 
 /// Short runs make the overhead most visible.
-const SCENARIO: &str = "schema = 1\nname = \"sweep-bench\"\nduration = \"1s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\
+const SCENARIO: &str = "name = \"sweep-bench\"\nduration = \"1s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\
     interval = \"100ms\"\n\n[network]\nlatency = { uniform = [\"1ms\", \"10ms\"] }\nloss = 0.1\n\n\
     [workload.updates]\nat = \"0s\"\nfrom = 0\n\n[expect]\nconverges = \"converges\"\n";
 

@@ -132,11 +132,10 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
 /// A starter follows the latest defaults, but its benchmark must be comparable between versions.
 fn fixed_settings(server: &str) -> Vec<String> {
     let own: &[&str] = match server {
-        "etcd" => &["protocol.program.start-spread=1s"],
         "nats" => &["duration=24s", "workload.reads.at=22s", "nemesis.quiet=17s"],
         _ => &[],
     };
-    ["schema=1", "protocol.program.file-system=ext4"].iter().chain(own).map(ToString::to_string).collect()
+    own.iter().map(ToString::to_string).collect()
 }
 
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {

@@ -13,13 +13,12 @@ use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrappe
 use quorate_check::checks::CHECKS;
 use quorate_harness::options::{Field, Promise, fields_of_table, table_keys};
 use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
-use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+use quorate_run::describe::defaults::{default_note, default_note_of_topic};
 use quorate_run::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
-use quorate_scenario::scenario::schemas::changed_defaults;
 use quorate_scenario::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
 use subject::{Subject, Subjects};
@@ -132,21 +131,14 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_example(&mut text, Some(format!("{} history check FILE --check {}", program(), check.name)));
         }
         Topic::Key(scenario_key) => {
-            let note = key_schema_note(scenario_key.key);
-            append_title(&mut text, topic, &format!("{}{note}", meaning_and_default(scenario_key.key).0));
+            append_title(&mut text, topic, &meaning_and_default(scenario_key.key).0);
             append_accepted_values(&mut text, scenario_key.key);
             append_child_keys(registry, &mut text, scenario_key.key);
-            if scenario_key.path == "schema" {
-                text.push_str("\nThe defaults that differ between schema 1 and 2\n");
-                for key in changed_defaults(registry) {
-                    append_wrapped(&mut text, "  ", &format!("{}: {} and {}", key.path(), key.old, key.new));
-                }
-            }
         }
         Topic::Option(field, protocols) => {
             let needs = option_needs(registry, field, protocols).map_or_else(String::new, |needs| format!(" {needs}"));
-            let note = rules_of_topic(registry, protocols).map(|rules| option_schema_note(rules, field.name));
-            append_title(&mut text, topic, &format!("{}{needs}{}", field.doc, note.unwrap_or_default()));
+            let note = default_note_of_topic(registry, field.name, protocols);
+            append_title(&mut text, topic, &format!("{}{needs}{note}", field.doc));
             let mut rows = vec![("takes".to_string(), option_takes(field)), ("default".to_string(), option_default(field))];
             rows.extend(choices(field).map(|(word, doc)| (format!("  {word}"), doc.to_string())));
             rows.push(("protocols".to_string(), protocols.join(", ")));
@@ -243,7 +235,7 @@ fn append_options(text: &mut String, protocol: &Protocol, prefix: &str, fields: 
         let indent = " ".repeat(head.len());
         append_wrapped(text, &head, field.doc);
         let option = format!("{prefix}{}", field.name);
-        let note = option_schema_note(rules, &option);
+        let note = default_note(rules, &option);
         append_wrapped(text, &indent, &format!("Takes {}. Default: {}.{note}", option_takes(field), option_default(field)));
         if let Some(condition) = rules.condition(&option) {
             append_wrapped(text, &indent, &format!("Needs {condition}."));
@@ -368,7 +360,7 @@ fn append_child_keys(registry: &Registry, text: &mut String, key: &Key) {
 
 fn key_row(key: &Key) -> (String, String) {
     let required = if key.required { "Required. " } else { "" };
-    (key.name.to_string(), format!("{required}{}{} Takes {}.", key.doc, key_schema_note(key), key.takes.text))
+    (key.name.to_string(), format!("{required}{} Takes {}.", key.doc, key.takes.text))
 }
 
 fn append_example(text: &mut String, lines: Option<String>) {

@@ -2,6 +2,7 @@
 
 use crate::files::{diagram_beside, write_file};
 use crate::loading::programs::store_folder;
+use crate::replacement::CHECKPOINT_HEADER;
 use quorate_lab_core::shrink::Shrunk;
 use quorate_run::describe::plan_to_toml;
 use std::cell::Cell;
@@ -29,11 +30,8 @@ impl Checkpoint {
             let mut plan = shrunk.plan.clone();
             store_folder(&mut plan, &self.path);
             // A folder that cannot be written is reported for the result.
-            if write_file(
-                &self.path,
-                &format!("# Shrinking has not finished; shrink this file to go on.\n{}", plan_to_toml(&plan)),
-            )
-            .is_ok()
+            if write_file(&self.path, &format!("{CHECKPOINT_HEADER}; shrink this file to go on.\n{}", plan_to_toml(&plan)))
+                .is_ok()
             {
                 self.stored.set(Some((seed, size)));
             }

@@ -8,6 +8,7 @@ use crate::built_in::library::{self, file_argument};
 use crate::files::{diagram_beside, write_file};
 use crate::flags::ShrinkFlags;
 use crate::loading::{Loader, Parser, ScenarioInput, programs, scenario_file};
+use crate::replacement::SHRUNK_HEADER;
 use crate::resources::parallel::thread_pool;
 use crate::resources::slow_build::after;
 use crate::running::inputs::{self, with_inputs};
@@ -249,7 +250,7 @@ fn headline(reduction: &Reduction) -> String {
 
 /// Formats the comment at the top of the shrunk scenario.
 fn header_comment(reduction: &Reduction, story: &[Sentence], name: &str, seed: u64) -> String {
-    let mut text = format!("# Shrunk from {}, seed {seed}: {}\n", one_line(name), headline(reduction));
+    let mut text = format!("{SHRUNK_HEADER} {}, seed {seed}: {}\n", one_line(name), headline(reduction));
     let mut controls = String::new();
     append_wrapped(&mut controls, "Control: ", &describe_controls(reduction, usize::MAX));
     if !reduction.drawn.is_empty() {

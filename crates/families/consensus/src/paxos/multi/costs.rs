@@ -192,12 +192,12 @@ impl Server {
         let options = step.options;
         match timer {
             Timer::Election => {
-                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
-                self.elections.judge_restart(options.postpone_once || delay > options.election_max, judge);
+                self.elections.judge_length(delay, options.election_timeouts(), judge);
+                self.elections.judge_restart(true, judge);
             }
             // The first check of a leader still has the timeouts of its campaign.
             Timer::QuorumCheck => {
-                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
+                self.elections.judge_length(delay, options.election_timeouts(), judge);
                 self.elections.note_leader(step, step.options.election_timeouts());
             }
             Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),
@@ -342,12 +342,7 @@ impl Server {
                 self.asked.clear();
                 true
             }
-            Record::Promised(ballot) => {
-                if ballot.proposer != step.node.0 && !step.options.candidate_backoff && !step.options.postpone_once {
-                    self.quiet_since = step.at;
-                }
-                *ballot > std::mem::replace(&mut self.promised, *ballot)
-            }
+            Record::Promised(ballot) => *ballot > std::mem::replace(&mut self.promised, *ballot),
             Record::Accepted(slot, proposal) => {
                 self.quiet_since = step.at;
                 self.promised = self.promised.max(proposal.ballot);

@@ -84,11 +84,11 @@ impl MultiPaxos {
         self.when_durable(ctx, AfterSync::SendPromise(from, ballot, accepted));
     }
 
-    /// Gives way to another candidate. With backoff, only the lower of two rivals does: the higher has spoiled the lower ballot
+    /// Gives way to another candidate. Only the lower of two rivals does: the higher has spoiled the lower ballot
     /// already, so neither would win.
     fn yield_to(&mut self, ctx: Ctx<'_, '_>, rival: Ballot) {
         if let Role::Candidate(candidate) = &self.role {
-            if self.election_timer.has_backoff() && candidate.ballot > rival {
+            if candidate.ballot > rival {
                 return;
             }
             self.election_timer.note_contention(candidate.ballot.round);

@@ -42,7 +42,6 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
 use quorate::options::OptionRules;
 use quorate::options::conditions::above;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::{LeaderQuorum, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
@@ -114,7 +113,6 @@ impl Declaration for MultiPaxos {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
         tuning::declare_rules(NETWORK_AND_DISKS, rules);
-        enable_in_schema_2(rules, "postpone-once");
         rules.require("reclaim-space", above("snapshot-every", 0));
         rules.tunes("group-commit", Tuning::GroupCommit);
         quorums::declare_rules(rules);

@@ -64,10 +64,6 @@ pub struct Options {
     pub candidate_backoff: bool,
     #[option(field = RECLAIM_SPACE)]
     pub reclaim_space: bool,
-    /// Whether each candidate restarts an acceptor's election timer only once, until there is a leader. Otherwise a candidate
-    /// that hears nobody can keep the others from campaigning.
-    #[option(default = false)]
-    pub postpone_once: bool,
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
@@ -90,6 +86,11 @@ pub enum ReadMode {
 impl Options {
     pub(super) fn election_timeouts(&self) -> ElectionTimeouts {
         ElectionTimeouts { max: self.election_max, has_backoff: self.candidate_backoff, keeping_time: 0 }
+    }
+
+    /// Whether each candidate restarts an acceptor's election timer only once, until there is a leader.
+    pub(super) fn postpones_once(&self) -> bool {
+        self.mistake != Some(Mistake::PostponeEndlessly)
     }
 
     /// Fills in the derived settings, and rejects options that contradict each other.

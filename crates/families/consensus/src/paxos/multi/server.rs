@@ -179,7 +179,7 @@ impl Actor for MultiPaxos {
         self.quorums = ctx.options().quorums;
         self.journal = Journal::recovered(records.len());
         self.election_timer =
-            ElectionTimer::new(ctx.options().election_timeouts()).with_postpone_once(ctx.options().postpone_once);
+            ElectionTimer::new(ctx.options().election_timeouts()).with_postpone_once(ctx.options().postpones_once());
         self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {

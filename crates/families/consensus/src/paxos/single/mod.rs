@@ -34,9 +34,8 @@ use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::Tuning;
-use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
+use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report, Variant};
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::{RunView, unsupported_message};
 use quorate_harness::declaration::Declaration;
@@ -55,6 +54,8 @@ impl Declaration for Paxos {
     /// Empty, because `report` runs the two history checks itself, so that the client history is built only once.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
+    /// All but the last, which concerns the elections of Multi-Paxos.
+    const VARIANTS: &'static [Variant] = <Options as quorate::options::Options>::VARIANTS.split_last().expect("a mistake").1;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(AGREEMENT, "one value is chosen per key, and no node learns a different one"),
         CheckInfo::new(VALIDITY, "every chosen value was submitted by a client and proposed"),
@@ -92,9 +93,10 @@ impl Declaration for Paxos {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         quorate_harness::options::reach::declare_narrower_updates(rules, report::narrower_updates);
-        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        rules.tunes(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend);
         declare_candidate_backoff(rules);
         rules.tunes("retry-min", Tuning::ResendInterval);
+        rules.tunes("retry-max", Tuning::ResendInterval);
         rules.tunes("group-commit", Tuning::GroupCommit);
         quorums::declare_rules(rules);
         let outlasts_ballot = custom("retry-max above two round trips and three forced writes", |scope| {

@@ -81,6 +81,10 @@ pub(super) fn test_options(voters: impl IntoIterator<Item = ServerId>, learners:
     Options {
         pre_vote: false,
         check_quorum: false,
+        // The cases come from etcd, whose timers are fixed.
+        adaptive_resend: false,
+        tolerate_reordering: false,
+        candidate_backoff: false,
         takes_snapshots: false,
         snapshot_tail: 0,
         initial_members: Configuration::new(voters.into_iter().map(node_of), learners.into_iter().map(node_of)),

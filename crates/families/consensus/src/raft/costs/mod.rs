@@ -219,12 +219,11 @@ impl Server {
         let options = step.options;
         match timer {
             Timer::Election => {
-                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
+                self.elections.expire_backoff(step, options.election_timeouts(), judge);
+                self.elections.judge_length(delay, options.election_timeouts(), judge);
                 self.elections.judge_restart(delay > options.election_max, judge);
             }
-            Timer::QuorumCheck if self.office.is_none() => {
-                self.elections.judge_length(step, delay, options.election_timeouts(), judge)
-            }
+            Timer::QuorumCheck if self.office.is_none() => self.elections.judge_length(delay, options.election_timeouts(), judge),
             Timer::QuorumCheck | Timer::Transfer => judge.no_longer(delay, options.election_max, "election-max"),
             Timer::LeaderSilence => judge.no_longer(delay, options.election_min, "election-min"),
             Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),

@@ -37,9 +37,12 @@ impl DeltaAudit {
     }
 
     /// Notes a message as it arrives, which may be before the replica handles it.
-    pub(super) fn note_arrived(&mut self, step: &Step<'_, Replica>, from: NodeId, message: &Message) {
-        if let Message::Acknowledge { up_to, .. } = message {
-            self.peers.entry(from).or_default().unacknowledged.close(..=*up_to, step.at);
+    pub(super) fn note_arrived(&mut self, from: NodeId, message: &Message) {
+        // An earlier session numbered its deltas differently.
+        if let Message::Acknowledge { sessions, up_to } = message
+            && Some(sessions.receiver) == self.session
+        {
+            self.peers.entry(from).or_default().unacknowledged.close(..=*up_to);
         }
     }
 

@@ -252,7 +252,7 @@ impl CostModel<Replica> for Model {
         match event {
             CostEvent::Received(from, message) => {
                 replica.inbox.push(from, message);
-                replica.deltas.note_arrived(step, from, message);
+                replica.deltas.note_arrived(from, message);
             }
             CostEvent::Sent(to, message) => self.judge_message(step, to, message, audit),
             CostEvent::Request(_, request) if !matches!(request.data_request, Request::Read { .. }) => replica.waiting_count += 1,

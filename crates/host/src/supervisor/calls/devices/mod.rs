@@ -31,7 +31,9 @@ const INTERFACE_REQUESTS: std::ops::RangeInclusive<u32> = SIOCADDRT as u32..=0x8
 pub(super) fn dispatch(node: &mut Node, devices: &Devices, thread: usize, call: c_long) -> Option<Answer> {
     let (_, [first, second, third, ..]) = node.call(thread);
     Some(match call {
-        SYS_socket if matches!(first as c_int, AF_INET | AF_INET6 | AF_NETLINK) => sockets::open(node, devices, thread),
+        SYS_socket if devices.has_network && matches!(first as c_int, AF_INET | AF_INET6 | AF_NETLINK) => {
+            sockets::open(node, devices, thread)
+        }
         SYS_epoll_ctl => return readiness::control(node, thread, third),
         SYS_shmget | SYS_shmat | SYS_shmdt | SYS_shmctl => shared_memory::handle(node, devices, thread),
         SYS_ioctl if INTERFACE_REQUESTS.contains(&(second as u32)) => {
