@@ -530,7 +530,7 @@ fn events_are_measured_or_refused() {
         &["delay-by-kind has no effect"],
     );
     assert_says(&run("catch_up() <= 1s", ""), 2, &["does not report which updates it holds"]);
-    assert_says(&run("forced_writes() <= 1", " --real-time"), 2, &["sees nothing"]);
+    assert_says(&run("forced_writes() <= 1", " --set real-time=true"), 2, &["sees nothing"]);
 }
 
 fn verdicts_reach_junit_and_result_folders() {
