@@ -18,7 +18,7 @@ fn check(settings: &str, rate: u32, expectations: [&[&str]; 2]) {
             "schema = {schema}\nname = 'costs'\nduration = '6s'\ndisks.sync = '1ms'\n{settings}\n{}\n[[workload.clients]]\n\
              at = '2s'\nuntil = '4s'\nrate = '{rate}/s'\nmix = {{ updates = 1 }}\nkeys = {}",
             expectations.join("\n"),
-            if settings.contains("'paxos'") { 100_000 } else { 1 },
+            if settings.contains("'paxos'") || settings.contains("protocol.paxos.") { 100_000 } else { 1 },
         );
         let (source, files) = (Source { name: "costs.toml".to_string(), bytes: text.as_bytes() }, Files::default());
         let registry = Registry::new().and_family(&quorate_consensus::FAMILY);
@@ -54,7 +54,8 @@ fn raft_waits_for_overtaken_appends() {
 
 #[test]
 fn paxos_repeats_nothing_on_a_slow_link() {
-    let settings = "nodes = 5\nprotocol = 'paxos'\nnetwork.latency.uniform = ['240ms', '360ms']";
+    // A learner proposes for a key that stays undecided for a whole catch-up interval, so that must exceed a decision's time.
+    let settings = "nodes = 5\nprotocol.paxos.catch-up = '2s'\nnetwork.latency.uniform = ['240ms', '360ms']";
     let closed_form = ["messages(role = retry) == 0", "messages(role = protocol) == 20 * paxos.decided"];
     check(settings, 5, [&[], &closed_form]);
 }
