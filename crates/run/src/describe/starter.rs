@@ -112,7 +112,7 @@ fn render(template: &Template<'_>, base: &Base, option_count: usize, bounds: &st
         own_fields().filter_map(|field| Some(format_pair(field.name, base.options.get(field.name)?))).collect();
     let suggested = main_options(template).into_iter().filter(|field| !base.options.contains_key(field.name));
     text += &set.concat();
-    text.extend(suggested.take(option_count.saturating_sub(set.len())).map(|field| suggestion(field)));
+    text.extend(suggested.take(option_count.saturating_sub(set.len())).map(suggestion));
     for key in table_keys(protocol.options) {
         if let Some(Value::Object(tables)) = base.options.get(key) {
             text += &format_tables(&["protocol", protocol.name, key], tables);

@@ -179,7 +179,7 @@ impl Section {
                 .iter()
                 .map(|(path, section)| format!(" Keys: [{}](#{}).", markdown_code(path), anchor(section)));
             let takes = markdown_code(row.key.takes.text);
-            let meaning = escape_prose(&meaning) + &link.collect::<String>();
+            let meaning = escape_prose(meaning) + &link.collect::<String>();
             *text += &format!("| {} | {takes} | {default} | {meaning} |\n", markdown_code(&row.path));
         }
     }

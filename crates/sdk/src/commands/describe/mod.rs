@@ -131,7 +131,7 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_example(&mut text, Some(format!("{} history check FILE --check {}", program(), check.name)));
         }
         Topic::Key(scenario_key) => {
-            append_title(&mut text, topic, &meaning_and_default(scenario_key.key).0);
+            append_title(&mut text, topic, meaning_and_default(scenario_key.key).0);
             append_accepted_values(&mut text, scenario_key.key);
             append_child_keys(registry, &mut text, scenario_key.key);
         }
