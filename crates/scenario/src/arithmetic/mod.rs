@@ -8,6 +8,7 @@ mod number;
 mod operator;
 mod parameters;
 mod parser;
+mod sums;
 mod token;
 
 pub use crate::units::quantity::{Dimension, Quantity};
@@ -197,6 +198,14 @@ mod tests {
             ("log2(1024) * rtt", "500ms"),
             ("ceil(ln(125) / ln(5))", "3"),
             ("sqrt(f)^2 + abs(1 - f)", "3"),
+            ("harmonic(0) + harmonic(f) * 2 + harmonic(4) * 12", "28"),
+            ("binomial(1, 3, 0.9)", "0.028"),
+            ("binomial(4, 9, 80%)", "0.01958144"),
+            ("binomial(3, 3, 0.5) + binomial(0, 2, 0) + binomial(1, 2, 1)", "2"),
+            (
+                "harmonic(1.5)",
+                r#""harmonic": write harmonic(n), for a whole n from 0 to 1,000,000; the arguments cannot be metrics"#,
+            ),
             ("exp(1)", "2.71828182846"),
             ("ln(f - 2)", r#""f - 2": ln(0) is undefined or too large"#),
             ("(-1)^0.5", r#""(-1)^0.5": the result is undefined or too large"#),

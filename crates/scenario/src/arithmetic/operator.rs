@@ -1,6 +1,6 @@
 //! The operators and functions of expressions: the dimension and the value of each result.
 
-use super::{Comparator, Dimension, Number, Quantity, Rational};
+use super::{Comparator, Dimension, Number, Quantity, Rational, sums};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unary {
@@ -33,9 +33,11 @@ pub enum Binary {
 pub(super) enum Function {
     OfOne(Unary),
     OfMany(Binary),
+    /// A function of constant plain numbers, with its usage. It returns `None` for arguments that the usage does not allow.
+    OfConstants(fn(&[f64]) -> Option<f64>, &'static str),
 }
 
-pub(super) const FUNCTIONS: [(&str, Function); 9] = [
+pub(super) const FUNCTIONS: [(&str, Function); 11] = [
     ("min", Function::OfMany(Binary::Min)),
     ("max", Function::OfMany(Binary::Max)),
     ("floor", Function::OfOne(Unary::Floor)),
@@ -45,6 +47,8 @@ pub(super) const FUNCTIONS: [(&str, Function); 9] = [
     ("ln", Function::OfOne(Unary::Ln)),
     ("exp", Function::OfOne(Unary::Exp)),
     ("sqrt", Function::OfOne(Unary::Sqrt)),
+    ("harmonic", Function::OfConstants(sums::harmonic, "harmonic(n), for a whole n from 0 to 1,000,000")),
+    ("binomial", Function::OfConstants(sums::binomial, "binomial(k, n, p), for whole k and n, and p from 0 to 1")),
 ];
 
 pub(crate) fn function_names() -> [&'static str; FUNCTIONS.len()] {

@@ -155,16 +155,28 @@ fn parse_function<L>(cursor: &mut Cursor<'_, '_>, names: &dyn Vocabulary<Leaf = 
     };
     cursor.expect("(")?;
     let mut result = parse(cursor, names)?;
+    let mut further = Vec::new();
     while let Some(comma) = cursor.take_if(",") {
-        let Function::OfMany(operator) = function else {
-            return Err(comma.error(format!("{} takes one argument; remove the others", name.text)));
-        };
-        result = located(binary(operator, [result, parse(cursor, names)?], names)?, cursor, start + 2);
+        match function {
+            Function::OfOne(_) => return Err(comma.error(format!("{} takes one argument; remove the others", name.text))),
+            Function::OfMany(operator) => {
+                result = located(binary(operator, [result, parse(cursor, names)?], names)?, cursor, start + 2);
+            }
+            Function::OfConstants(..) => further.push(parse(cursor, names)?),
+        }
     }
     cursor.expect(")")?;
     match function {
         Function::OfOne(operator) => unary(operator, name.text, result),
         Function::OfMany(_) => Ok(result),
+        Function::OfConstants(apply, usage) => {
+            let number = |argument: &Expression<L>| argument.constant().filter(|_| argument.dimension == Dimension::Plain);
+            let arguments: Option<Vec<f64>> =
+                [&result].into_iter().chain(&further).map(|one| Some(number(one)?.to_f64())).collect();
+            let value = arguments.and_then(|arguments| Number::float(apply(&arguments)?));
+            let value = value.ok_or_else(|| name.error(format!("write {usage}; the arguments cannot be metrics")))?;
+            Ok(Expression::new(Node::Constant(value, Origin::Formula), Dimension::Plain))
+        }
     }
 }
 

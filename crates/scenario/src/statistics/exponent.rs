@@ -10,6 +10,9 @@ use super::{Interval, mean, standard_error};
 /// for that mean. A least-squares fit would assume independent errors. Here, most of the error comes from lower-order terms, such
 /// as the 1 in `n - 1`, which bias all small sizes in the same direction, so a least-squares interval would be too narrow.
 pub fn fit_exponent(points: &[(f64, f64)], level: f64) -> Option<(f64, Interval)> {
+    if points.len() < 3 {
+        return None;
+    }
     let slope = |pair: &[(f64, f64)]| libm::log(pair[1].1 / pair[0].1) / libm::log(pair[1].0 / pair[0].0);
     let slopes: Vec<f64> = points.windows(2).map(slope).collect();
     let error = standard_error(&slopes)?;
@@ -37,6 +40,8 @@ mod tests {
             let (_, interval) = fit_exponent(&points, 0.95).unwrap();
             assert_eq!(interval.nearest(exponent) == exponent, is_contained, "{exponent} in {interval:?}");
         }
-        assert_eq!(fit_exponent(&[(1.0, 1.0), (2.0, 2.0)], 0.95), None);
+        for count in 0..3 {
+            assert_eq!(fit_exponent(&[(1.0, 1.0), (2.0, 2.0)][..count], 0.95), None);
+        }
     }
 }

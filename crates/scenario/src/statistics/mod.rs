@@ -14,6 +14,7 @@ mod poisson;
 pub mod select;
 mod share;
 mod special;
+pub(crate) use special::beta_cdf;
 
 pub use exponent::fit_exponent;
 pub use interval::quantile_ranks;

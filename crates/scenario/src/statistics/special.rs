@@ -46,7 +46,7 @@ pub(super) fn ln_beta(a: f64, b: f64) -> f64 {
 
 /// The CDF of the beta distribution, from the continued fraction DLMF 8.17.22. Where it converges slowly, uses the symmetry
 /// I(x; a, b) = 1 - I(1 - x; b, a).
-pub(super) fn beta_cdf(x: f64, a: f64, b: f64) -> f64 {
+pub(crate) fn beta_cdf(x: f64, a: f64, b: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
         return x.clamp(0.0, 1.0);
     }
