@@ -26,10 +26,10 @@ pub struct Options {
     #[option(default = 64, range = 0..=1_000_000)]
     pub signature_bytes: u32,
     /// CPU time to create a signature.
-    #[option(default = "20us", range = "0s"..="1s")]
+    #[option(default = "20us", range = "0s"..="1s", tunes = NoTimer)]
     pub sign_time: Nanos,
     /// CPU time to verify a signature or an aggregate signature.
-    #[option(default = "50us", range = "0s"..="1s")]
+    #[option(default = "50us", range = "0s"..="1s", tunes = NoTimer)]
     pub verify_time: Nanos,
     /// The `termination` check ignores requests made within this time of the end of the run. The check extends this time by the
     /// view timeouts that faulty leaders can cause.

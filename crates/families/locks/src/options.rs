@@ -18,7 +18,7 @@ pub struct Options {
     pub lease_duration: Nanos,
     /// How long a lock holder works between its read and its write. The holder checks its lease before the work, but not after.
     /// The work may outlast the lease.
-    #[option(name = "hold", default = "10ms")]
+    #[option(name = "hold", default = "10ms", tunes = NoTimer)]
     pub work_duration: Nanos,
     /// How long a lock holder waits for a reply. It then abandons its attempt to acquire, or resends its read or write.
     #[option(name = "timeout", default = "200ms", tunes = Timeout)]

@@ -3,7 +3,7 @@
 use super::OptionRules;
 
 /// How an option affects the cost of a run. The first four are durations that must exceed a round trip, and the fifth is a number.
-/// The others are flags that cure: a report proposes `true` if the run has `false` and shows the symptom.
+/// The next five are flags that cure: a report proposes `true` if the run has `false` and shows the symptom.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Tuning {
@@ -28,6 +28,8 @@ pub enum Tuning {
     GroupCommit,
     /// Frees the disk space of records that a snapshot replaces.
     FreesDisk,
+    /// A time that describes the machine or its work, such as that of a signature. The key `timer-scale` leaves it as it is.
+    NoTimer,
 }
 
 impl OptionRules {

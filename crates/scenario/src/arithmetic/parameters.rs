@@ -12,7 +12,7 @@ use std::cell::{Cell, RefCell};
 pub struct Parameters {
     parameters: Vec<Parameter>,
     index_by_name: ChunkMap<String, usize>,
-    /// The values of the keys `nodes` and `duration`, which the keys that are parsed later may use.
+    /// The values of the keys `timer-scale`, `nodes` and `duration`, which the keys that are parsed later may use.
     top_level_values: RefCell<Vec<(&'static str, Quantity)>>,
 }
 
@@ -68,7 +68,7 @@ impl Parameters {
 const NUMBERS_ONLY: &str =
     "a parameter is a number, with or without a unit; to change any other value, use --set or --vary on its key";
 
-/// Resolves the names in scenario values, where parameters, `nodes` and `duration` are in scope.
+/// Resolves the names in scenario values, where parameters, `timer-scale`, `nodes` and `duration` are in scope.
 impl NameResolver for Parameters {
     fn value(&self, name: &str) -> Option<Quantity> {
         self.get(name).or_else(|| self.top_level(name))

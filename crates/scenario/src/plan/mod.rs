@@ -19,6 +19,7 @@ pub(crate) mod provisos;
 mod resend_interval;
 mod scope;
 mod shared_links;
+mod timer_scale;
 pub(crate) mod traces;
 mod unlinked;
 pub(crate) mod window;
@@ -67,6 +68,7 @@ use quorate_harness::registry::CheckInfo;
 use quorate_harness::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation};
 pub(crate) use resend_interval::{default_at_round_trip, request_round_trip, resend_intervals};
 use std::sync::Arc;
+pub(crate) use timer_scale::scaled_timer;
 
 /// The key `schema` of every scenario that quorate writes, and the meaning of a file without that key.
 pub const SCENARIO_SCHEMA: u32 = 2;
@@ -89,6 +91,8 @@ pub struct Plan {
     /// The condition, if any, that ends the run before `duration`.
     pub until: StopCondition,
     pub protocol: ProtocolRef,
+    /// The factor by which the defaults of the protocol's timers are longer. At least 1.
+    pub timer_scale: u32,
     /// The protocol's options. Each is within its bounds; the protocol validates their combination when it starts.
     pub options: Values,
     /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
@@ -499,7 +503,8 @@ impl Plan {
     /// The value of an option that the scenario omits, presets aside.
     pub fn option_default(&self, field: &Field) -> OptionValue {
         let round_trip = request_round_trip(&self.links, &self.hosts, &self.disks, &self.settings, self.nodes);
-        default_at_round_trip(field, &self.protocol, round_trip)
+        let default = default_at_round_trip(field, &self.protocol, round_trip);
+        scaled_timer(field, &self.protocol, self.timer_scale, &default).unwrap_or(default)
     }
 
     /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.

@@ -13,7 +13,7 @@ use quorate_engine::time::{Nanos, format_duration};
 use serde_json::{Value, json};
 
 /// Parses and validates a latency distribution, without building sampling tables.
-pub(crate) fn parse_latency(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
+pub fn parse_latency(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
     let distribution = if value.is_table() { parse_distribution(value)? } else { parse_constant(value)? };
     distribution.validate().map_err(|invalid| value.problem(invalid.to_string()))?;
     Ok(distribution)

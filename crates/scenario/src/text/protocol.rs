@@ -5,7 +5,7 @@ use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
 use super::tree::{Position, SyntaxNode};
-use crate::plan::{default_at_round_trip, resend_intervals};
+use crate::plan::{default_at_round_trip, resend_intervals, scaled_timer};
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted::intern;
@@ -61,6 +61,27 @@ fn parse_options(protocol: &ProtocolRef, options: Option<SpannedValue<'_>>, prob
 pub(super) fn follow_round_trip(root: &SpannedValue<'_>, protocol: &ProtocolRef, round_trip: f64, options: &mut Values) {
     for field in following_intervals(root.node, protocol) {
         options.set_value(field.name, default_at_round_trip(field, protocol, round_trip));
+    }
+}
+
+pub(super) const TIMER_SCALE: &str = "timer-scale";
+const TIMER_SCALE_MAX: f64 = 1e6;
+
+pub(super) fn parse_timer_scale(value: &SpannedValue<'_>) -> ParseResult<u32> {
+    match value.plain_number()? {
+        scale if (0.0..=TIMER_SCALE_MAX).contains(&scale) => Ok((libm::ceil(scale) as u32).max(1)),
+        _ => Err(value.problem(format!("{} is out of range; write a number from 1 to {TIMER_SCALE_MAX}", value.describe()))),
+    }
+}
+
+/// Lengthens the timers that the scenario omits.
+pub(super) fn scale_timers(root: &SyntaxNode, protocol: &ProtocolRef, scale: u32, options: &mut Values) {
+    let written = root.get("protocol").and_then(|section| section.get(protocol.name));
+    let is_omitted = |field: &&Field| written.is_none_or(|written| written.get(field.name).is_none());
+    for field in protocol.options.iter().filter(is_omitted) {
+        if let Some(scaled) = options.get(field.name).and_then(|value| scaled_timer(field, protocol, scale, &value)) {
+            options.set_value(field.name, scaled);
+        }
     }
 }
 

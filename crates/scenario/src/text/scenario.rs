@@ -38,10 +38,13 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     problems.record(check_schema(root));
     let name = problems.record(parse_name(root, "a scenario"));
     TOP_LEVEL.check(root, problems);
+    let parameters = root.context.parameters;
+    // `TOP_LEVEL` has reported an invalid scale.
+    let timer_scale = root.get(protocol::TIMER_SCALE).and_then(|scale| protocol::parse_timer_scale(&scale).ok()).unwrap_or(1);
+    parameters.add_top_level(protocol::TIMER_SCALE, timer_scale.into(), Dimension::Plain);
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
     let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
     let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
-    let parameters = root.context.parameters;
     duration.iter().for_each(|duration| parameters.add_top_level("duration", *duration, Dimension::Time));
     nodes.flatten().iter().for_each(|nodes| parameters.add_top_level("nodes", *nodes, Dimension::Plain));
     let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
@@ -131,6 +134,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         let round_trip = request_round_trip(network, &hosts, &disks, &settings, nodes);
         protocol::follow_round_trip(root, &protocol, round_trip, &mut options);
     }
+    protocol::scale_timers(root.node, &protocol, timer_scale, &mut options);
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
     random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
@@ -154,6 +158,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         name: name?,
         duration,
         protocol,
+        timer_scale,
         options,
         drawn: random_options,
         variant,

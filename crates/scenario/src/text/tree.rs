@@ -97,7 +97,7 @@ impl SyntaxNode {
     }
 
     /// Whether a string within this value contains `name` as a whole word.
-    pub(crate) fn mentions(&self, name: &str) -> bool {
+    pub fn mentions(&self, name: &str) -> bool {
         match &self.content {
             Content::Text(text) => text.match_indices(name).any(|(start, _)| {
                 let is_in_word = |character: char| character.is_ascii_alphanumeric() || character == '_';

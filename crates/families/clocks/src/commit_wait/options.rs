@@ -13,7 +13,7 @@ pub(crate) struct Settings {
     #[option(default = Uncertainty::CommitWait)]
     pub uncertainty: Uncertainty,
     /// The assumed bound on the error of a node's wall clock, unless clocks.bound gives the node one.
-    #[option(default = "7ms", range = "0s"..="1h", when = lacks_bounds())]
+    #[option(default = "7ms", range = "0s"..="1h", when = lacks_bounds(), tunes = NoTimer)]
     pub epsilon: Nanos,
     /// What a node does if its peers show that its clock exceeds the bound. That takes at least three nodes.
     #[option(default = OnViolation::Stop, when = can_outvote())]

@@ -13,7 +13,7 @@ pub(crate) struct Options {
     #[option(default = 10.0, range = 0.0..=1000000.0)]
     issue_rate: f64,
     /// The time from choosing two tips until the block's proof of work is done. A node works on any number of blocks at once.
-    #[option(default = "100ms", range = "0s"..="3600s")]
+    #[option(default = "100ms", range = "0s"..="3600s", tunes = NoTimer)]
     pub(super) work_time: Nanos,
     /// The share of a node's tips that must approve a block, directly or not, to confirm it.
     #[option(default = 0.95, range = 0.01..=1.0)]

@@ -47,10 +47,10 @@ pub(super) struct Settings {
     #[option(default = 64, range = 0..=1_000_000)]
     pub(super) signature_bytes: u32,
     /// CPU time to create a signature.
-    #[option(default = "20us", range = "0s"..="1s")]
+    #[option(default = "20us", range = "0s"..="1s", tunes = NoTimer)]
     pub(super) sign_time: Nanos,
     /// CPU time to verify a signature.
-    #[option(default = "50us", range = "0s"..="1s")]
+    #[option(default = "50us", range = "0s"..="1s", tunes = NoTimer)]
     pub(super) verify_time: Nanos,
     #[option(group)]
     pub(super) groups: Tables<ValidatorGroup>,

@@ -22,7 +22,7 @@ pub(crate) struct Options {
     #[option(default = 3, range = 1..=256, when = above("k", 1))]
     pub(super) alpha: u32,
     /// The time between two refreshes, in which a node looks up its own id through a random address, and then an id in each bucket.
-    #[option(default = "300s")]
+    #[option(default = "300s", range = "100us"..="86400s")]
     pub(super) interval: Nanos,
     #[option(group)]
     pub(super) rpc: RpcOptions,

@@ -12,7 +12,7 @@ use quorate::retransmission::ADAPTIVE_RESEND;
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     /// How long a node stays in the critical section.
-    #[option(name = "hold", default = "10ms")]
+    #[option(name = "hold", default = "10ms", tunes = NoTimer)]
     pub hold_duration: Nanos,
     /// Whether the protocol tolerates message loss. In both modes, the link layer drops duplicates and restores message order.
     #[option(default = Links::Lossy)]

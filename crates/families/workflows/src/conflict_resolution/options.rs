@@ -18,7 +18,7 @@ pub(crate) struct Settings {
     #[option(default = 32, range = 1..=131_072)]
     pub items_max: u32,
     /// The time from reading a document to writing its new version.
-    #[option(default = "1ms", range = "0s"..="1h")]
+    #[option(default = "1ms", range = "0s"..="1h", tunes = NoTimer)]
     pub edit_time: Nanos,
     /// The nodes below this number submit edits in schema 2, and the others in schema 1.
     #[option(default = 0, range = 0..=1_048_576)]

@@ -20,7 +20,7 @@ pub(crate) struct Settings {
     #[option(default = "10ms")]
     pub work: RandomDuration,
     /// The time that it takes to undo that work.
-    #[option(default = "5ms", range = "0s"..="1h")]
+    #[option(default = "5ms", range = "0s"..="1h", tunes = NoTimer)]
     pub rollback: Nanos,
     /// The time after which the store passes a lock on, if its holder has not committed.
     #[option(default = "500ms", tunes = Timeout)]

@@ -6,7 +6,7 @@ use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHE
 use crate::plan::{Ci, Plan};
 use crate::text::explore::UNSET;
 use quorate_engine::explore::Exploration;
-use crate::text::{clocks, disks};
+use crate::text::{clocks, disks, protocol};
 use quorate_engine::{clock::Spread, meter::WindowMargins, monitoring::AlertRule};
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander};
 use quorate_engine::time::format_signed_duration;
@@ -33,6 +33,9 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
         "Named values for use in expressions: with f = 1, nodes = \"3*f+1\" is 4.").with_shape(ValueShape::Names),
     key("protocol", types::PROTOCOL_CHOICE,
         "The protocol to run: a table with its options, or just its name. Among several tables, `use = \"NAME\"` chooses one.").required().with_shape(ValueShape::Protocol),
+    defaulted!("timer-scale", codec(types::NUMBER, protocol::parse_timer_scale, |scale| (*scale).into()), 1,
+        "Multiplies the defaults of the protocol's timers, for a slow network. It is rounded up to a whole number, at least 1. Expressions may use it, as in duration = \"10s * timer-scale\".")
+    .hiding_default() => .timer_scale,
     key("first-leader", types::NODE_OR_REGION,
         "The node that leads first. A region stands for its lowest node. Default: the protocol's own choice."),
     key("regions", types::REGIONS,
