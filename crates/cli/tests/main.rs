@@ -88,6 +88,7 @@ mod sweep_status;
 mod systems;
 mod table;
 mod table_list;
+mod table_parameters;
 mod trace;
 mod tutorial;
 mod understood_files;

@@ -451,6 +451,7 @@ fn the_manual_is_correct_and_covers_every_key() {
         assert!(manual.contains(&format!("`{}`", key.name)) || manual.contains(&format!("`[[{}]]`", key.name)), "{}", key.name);
     }
     let examples = toml_examples(&manual);
+    assert!(!manual.contains("\"../"), "the examples must run in an empty folder");
     assert!(examples.len() >= 2, "{} examples", examples.len());
     for example in examples {
         run_table(&example, &["--seeds", "2"]).success();

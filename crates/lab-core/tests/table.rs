@@ -3,7 +3,7 @@
 
 use crate::common::{parse, scenarios_folder};
 use quorate_effort::{effort, sample};
-use quorate_lab_core::table::{self, TableScenarios};
+use quorate_lab_core::table::{self, ScenarioFile, TableScenarios};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::{Errors, Files, Override, Problem, Source};
 
@@ -86,7 +86,11 @@ fn parse_cell_scenario(overrides: &[Override]) -> Result<Plan, Errors> {
 /// Parses a table and lists the scenarios that it runs.
 fn parse_table(text: &[u8]) -> Result<TableScenarios, Errors> {
     let table = table::parse(&Source { name: "x.toml".to_string(), bytes: text })?;
-    table.scenarios(&quorate_protocols::registry::builtin(), &[], None)
+    table.scenarios(
+        &quorate_protocols::registry::builtin(),
+        &|path| ScenarioFile { name: path.to_string(), parameters: Vec::new() },
+        None,
+    )
 }
 
 /// Returns whether a table parses and can be planned. Panics if an error has a span outside the file.

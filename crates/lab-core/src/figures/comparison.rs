@@ -28,13 +28,12 @@ pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, na
     if panels.is_empty() {
         return Err(format!("{} has no matching numeric column, so there is nothing to draw", report.name));
     }
-    let size = comparison.nodes.map(|nodes| format!(", n = {nodes}")).unwrap_or_default();
     let has_zero =
         |name: &str| report.rows.iter().any(|row| report.cell(&row.name, name).is_some_and(|cell| cell.measured == Some(0.0)));
     let hides_zero = panels.iter().any(|panel| panel.x.label.strip_suffix(LOG_SUFFIX).is_some_and(has_zero));
     let zeros = if hides_zero { " A logarithmic axis cannot show 0; such values have no mark." } else { "" };
     let title = report.question.clone().unwrap_or_else(|| labels::capitalise(report.summary.trim_end_matches('.')));
-    Ok(Chart::new(title, format!("Table {}{size}.{zeros}", report.name), panels))
+    Ok(Chart::new(title, format!("Table {}.{zeros}", report.name), panels))
 }
 
 /// Builds a panel with one row per mechanism, showing its measured and claimed values.

@@ -76,8 +76,8 @@ impl Basis {
 
 impl Row {
     pub fn basis(&self) -> Basis {
-        let has_claim = self.growth.is_some() || self.claimed.iter().any(Option::is_some);
-        Basis::of_values(has_claim.then_some(self.claimed_basis), self.closed_forms.iter().any(Option::is_some))
+        let has_claim = self.growth.is_some() || self.claimed.values().next().is_some();
+        Basis::of_values(has_claim.then_some(self.claimed_basis), self.closed_forms.values().next().is_some())
     }
 }
 

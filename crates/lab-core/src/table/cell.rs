@@ -5,8 +5,9 @@ use super::counted::{CountedMessages, MeasuredPart};
 use super::plan::PlannedCell;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Job, MUSEUM_COLUMNS, TablePlan};
+use quorate_run::measure::Measure;
 use quorate_run::run::RunFailure;
-use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::{Aggregate, Statistic, VerdictStatus};
 use quorate_scenario::units::quoted;
 
 /// The runs of one cell.
@@ -64,7 +65,7 @@ impl TablePlan {
             let experiments = comparison.experiments(row, column);
             let names: Vec<&str> = experiments.iter().map(|(probe, _)| probe.name()).collect();
             if experiments.is_empty() {
-                return Err(no_runs("it compares other cells, or its experiment needs more nodes"));
+                return Err(no_runs("it compares other cells, or its experiment needs another number of nodes"));
             }
             let (probe, runs) = experiments[experiment.map_or(Ok(0), |name| find_name("experiment", name.trim(), &names))?];
             let mut note = format!("This is the experiment \"{}\": {}.", probe.name(), probe.description());
@@ -90,7 +91,7 @@ impl TablePlan {
         }
         match (&self.cells[row][column], &self.table.rows[row].search) {
             (PlannedCell::Skipped(SkipReason::LeftOut), _) => Err(no_runs("the row leaves this column out")),
-            (PlannedCell::Skipped(SkipReason::NotBuilt(reason)), _) => Err(no_runs(reason)),
+            (PlannedCell::Skipped(SkipReason::NotBuilt(reason) | SkipReason::Unfit(reason)), _) => Err(no_runs(reason)),
             (PlannedCell::Measured(measured), None) => Ok(cell(measured.runs, None)),
             (PlannedCell::Measured(measured), Some(search)) => {
                 let note = format!("The cell tunes {}. This is the scenario before tuning.", search.ranges.join(", "));
@@ -119,11 +120,35 @@ impl TablePlan {
         if let Some(comparison) = &self.table.comparison {
             return comparison.measured_part(plan, Job { scenario: cell.scenario, seed }, cell.column);
         }
-        let Some(PlannedCell::Measured(measured)) = self.cells.get(cell.row).and_then(|row| row.get(cell.column)) else {
-            return Ok(None);
-        };
-        let [metric] = &measured.measure.inputs[..] else { return Ok(None) };
+        let Some([metric]) = self.measure_of(cell).map(|measure| &measure.inputs[..]) else { return Ok(None) };
         Ok(CountedMessages::of_metric(plan, seed, metric)?.map(MeasuredPart::Messages))
+    }
+
+    /// The value that one run contributes to a cell, as a measure. In a comparison, it names the times of the run with `seed`.
+    ///
+    /// # Errors
+    /// Like [`TablePlan::run`].
+    pub fn measure_of_run(&self, cell: &SelectedCell, seed: u64) -> Result<Option<String>, RunFailure> {
+        if let Some(comparison) = &self.table.comparison {
+            let job = Job { scenario: cell.scenario, seed };
+            return comparison.measure_of_run(&self.scenarios[cell.scenario].plan, job, cell.column);
+        }
+        let has_value_of_run = |measure: &&Measure| !matches!(measure.aggregate, Aggregate::Combined | Aggregate::EventRate);
+        Ok(self.measure_of(cell).filter(has_value_of_run).map(|measure| measure.formula.text.clone()))
+    }
+
+    /// The measure of a cell as the table writes it, unless it is the mean of [`TablePlan::measure_of_run`].
+    pub fn statistic_of(&self, cell: &SelectedCell) -> Option<&str> {
+        let is_mean = |measure: &Measure| matches!(measure.aggregate, Aggregate::Statistic(Statistic::Mean) | Aggregate::Share);
+        self.measure_of(cell).filter(|measure| !is_mean(measure))?;
+        Some(self.table.rows[cell.row].measures.at(&self.table.columns[cell.column])?.text().trim())
+    }
+
+    fn measure_of(&self, cell: &SelectedCell) -> Option<&Measure> {
+        match self.cells.get(cell.row)?.get(cell.column)? {
+            PlannedCell::Measured(measured) => Some(&measured.measure),
+            PlannedCell::Skipped(_) => None,
+        }
     }
 
     /// The names as the text report prints them.

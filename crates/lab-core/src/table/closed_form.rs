@@ -3,18 +3,21 @@
 //! lazily, because a definition may use an option that the protocols of some cells lack.
 
 use super::Table;
+use super::parameters::Point;
 use quorate_scenario::arithmetic::{self, ExpressionError, NameResolver, Quantity, Token};
 use quorate_scenario::expect::Scope;
 use quorate_scenario::suggest::did_you_mean;
 
 /// Evaluates a closed form in the scope of one cell. Stops at the first error.
-pub(super) fn evaluate(text: &str, table: &Table, scope: &Scope<'_>) -> Result<Quantity, ExpressionError> {
-    arithmetic::evaluate(text, &ClosedFormNames { table, scope, visible_count: table.definitions.len() })
+pub(super) fn evaluate(text: &str, table: &Table, point: &Point, scope: &Scope<'_>) -> Result<Quantity, ExpressionError> {
+    arithmetic::evaluate(text, &ClosedFormNames { table, point, scope, visible_count: table.definitions.len() })
 }
 
 /// Resolves the table's `[where]` definitions, and delegates all other names to the [`Scope`].
 struct ClosedFormNames<'a> {
     table: &'a Table,
+    /// The table's parameters that the cell follows. Its `nodes` may be fewer than the scenario's, which include auxiliary nodes.
+    point: &'a Point,
     scope: &'a Scope<'a>,
     /// The number of definitions in scope. A definition sees only earlier definitions, which rules out cycles.
     visible_count: usize,
@@ -32,7 +35,7 @@ impl NameResolver for ClosedFormNames<'_> {
     fn value(&self, name: &str) -> Option<Quantity> {
         match self.evaluate_definition(name) {
             Some(result) => result.ok(),
-            None => self.scope.value(name),
+            None => self.point.value(name).or_else(|| self.scope.value(name)),
         }
     }
 

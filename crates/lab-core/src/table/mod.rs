@@ -1,7 +1,7 @@
 //! A table compares published figures and common claims with *closed forms* (formulas that predict a value) and with measurements, cell by cell.
 //! Each row has a *measure*, the statistic to compute from the runs, such as `p99(op.latency)`.
 //!
-//! [`parse()`] parses a table file. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
+//! [`parse()`] parses a table file, and [`Table::with_flags`] gives its parameters other values. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
 //! The caller loads the scenarios, and [`TableScenarios::plan`] parses every measure and closed form for the scenario of its
 //! cell. The runs ([`TablePlan::jobs`]) may execute in any order, and [`TablePlan::report`] combines their results.
 //!
@@ -12,11 +12,13 @@ mod answer;
 mod basis;
 mod cell;
 mod closed_form;
+mod columns;
 mod comparison;
 pub mod counted;
 mod estimates;
 mod growth;
 mod museum;
+mod parameters;
 pub mod parse;
 mod plan;
 mod print;
@@ -24,6 +26,7 @@ mod quick;
 mod report;
 mod scenarios;
 mod searches;
+mod setting;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
@@ -39,12 +42,15 @@ pub use museum::{BugFound, BugSearch};
 pub use plan::{Job, TablePlan};
 pub(crate) use quick::{QUICK_SEEDS_DEFAULT, Quick};
 pub use report::{Cell, CellVerdict, FailedCheck, Provenance, RowReport, TableReport};
-pub use scenarios::{TableScenario, TableScenarios};
+pub use scenarios::{ScenarioFile, TableScenario, TableScenarios};
 pub use searches::TableSearch;
 pub(crate) use searches::{RANK_ROW, RowSearch};
+pub use setting::{CellSetting, Setting};
 
 use crate::search::Method;
 use crate::table::parse::UnparsedValue;
+use columns::PerColumn;
+use parameters::{Parameters, Point};
 use quorate_engine::collections::ChunkSet;
 use quorate_scenario::arithmetic::Quantity;
 use quorate_scenario::text::{Errors, Override, Source};
@@ -58,6 +64,8 @@ pub struct Table {
     pub name: String,
     /// One sentence that says what the table compares.
     pub summary: String,
+    /// The subject of a cost table.
+    pub topic: Option<String>,
     pub question: Option<String>,
     pub answer: Option<Answer>,
     /// The origin of the claimed numbers.
@@ -73,6 +81,13 @@ pub struct Table {
     pub bugs: Vec<Bug>,
     /// Set only for a comparison.
     pub comparison: Option<Comparison>,
+    pub(crate) parameters: Parameters,
+    /// The `--set` flags that name no parameter.
+    pub(crate) flags: Vec<Override>,
+    /// The `[[columns]]` as written. Each stands for one of `columns` at each point of the parameters.
+    pub(crate) declared_columns: Vec<Column>,
+    /// The headings without flags, by which the file names its columns.
+    pub(crate) headings_in_file: Vec<String>,
     pub(crate) settings: RunSettings,
     pub(crate) quick: Quick,
     /// The limit on seeds per cell, which `--quick` lowers and `--seeds` overrides.
@@ -91,8 +106,13 @@ pub enum SourceKind {
 /// A column, which varies the scenario of every row, for example in the number of nodes.
 #[derive(Clone, Debug)]
 pub struct Column {
-    /// The heading, 1 to 40 characters.
+    /// The heading.
     pub name: String,
+    pub(crate) point: Point,
+    /// The index into [`Table::declared_columns`].
+    pub(crate) declaration: usize,
+    /// The index into the lists of a row. `None` if a flag has added the column.
+    pub(crate) position_in_file: Option<usize>,
     pub(crate) settings: RunSettings,
     /// The method of the searches in this column.
     pub(crate) method: Option<Method>,
@@ -104,11 +124,12 @@ pub struct Row {
     /// A description of the measured quantity.
     pub name: String,
     pub note: Option<String>,
-    /// `measures`, `claimed`, `closed_forms` and `tolerance` each have one entry per column.
-    pub(crate) measures: Vec<UnparsedValue>,
-    pub(crate) claimed: Vec<Option<ClaimedValue>>,
-    pub(crate) closed_forms: Vec<Option<UnparsedValue>>,
-    pub(crate) tolerance: Vec<Option<Tolerance>>,
+    pub(crate) measures: PerColumn<UnparsedValue>,
+    pub(crate) claimed: PerColumn<ClaimedValue>,
+    pub(crate) closed_forms: PerColumn<UnparsedValue>,
+    pub(crate) tolerance: PerColumn<Tolerance>,
+    /// Where this does not hold, `claimed` and `closed_forms` do not apply.
+    pub(crate) condition: Option<UnparsedValue>,
     /// Where `claimed` and `growth` come from.
     pub(crate) claimed_basis: Basis,
     /// The claimed order of growth with the number of nodes.
@@ -137,9 +158,8 @@ pub struct Bug {
 /// The value that a cell is claimed to have.
 #[derive(Clone, Debug)]
 pub(crate) struct ClaimedValue {
-    pub(crate) quantity: Quantity,
-    /// The value as written in the file.
-    pub(crate) shown: String,
+    /// `None` for a formula, which is evaluated for each cell.
+    pub(crate) quantity: Option<Quantity>,
     pub(crate) location: UnparsedValue,
 }
 
@@ -156,7 +176,7 @@ pub(crate) enum Tolerance {
 }
 
 /// The scenario, seed count and overrides that the table, a column or a row sets.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct RunSettings {
     pub(crate) scenario: Option<UnparsedValue>,
     pub(crate) seeds: Option<u32>,
@@ -202,13 +222,17 @@ impl Tolerance {
 impl Row {
     /// The measure as written in the file. If the columns have different measures, that of the first.
     pub fn measure(&self) -> &str {
-        self.measures[0].text().trim()
+        self.first_measure().text().trim()
+    }
+
+    fn first_measure(&self) -> &UnparsedValue {
+        self.measures.values().next().expect("the parser requires a measure")
     }
 
     /// The different measures of the columns, between semicolons.
     fn describe_measures(&self) -> String {
         let mut seen = ChunkSet::new();
-        let texts = self.measures.iter().map(|measure| measure.text().trim()).filter(|text| seen.insert(*text));
+        let texts = self.measures.values().map(|measure| measure.text().trim()).filter(|text| seen.insert(*text));
         texts.collect::<Vec<_>>().join("; ")
     }
 }

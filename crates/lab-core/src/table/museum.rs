@@ -1,9 +1,11 @@
 //! Computes the rows of a *museum*, a table of published bugs. Each bug's scenario runs twice on the same seeds: with the bug
 //! planted (enabled), to count the seeds needed to find it, and without the bug, to count false alarms.
 
+use super::parameters::Point;
 use super::plan::{Job, TablePlan};
 use super::report::{Cell, RowReport, TableReport, provenance_cell};
-use super::scenarios::{CellRuns, TableScenario};
+use super::scenarios::CellRuns;
+use super::scenarios::ScenarioList;
 use super::{Basis, Bug, RunSettings, Table};
 use crate::explore::{ExploreRequest, Explored, explore};
 use crate::shrink::shrink;
@@ -11,7 +13,6 @@ use quorate_run::measure::RunRow;
 use quorate_run::run::{RunFailure, Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
-use quorate_scenario::text::Override;
 
 /// The columns of a museum, as `(JSON name, heading)`.
 pub(crate) const COLUMNS: [(&str, &str); 5] = [
@@ -52,16 +53,10 @@ pub(super) struct BugRuns {
 }
 
 impl BugRuns {
-    pub(super) fn add(
-        table: &Table,
-        bug: &Bug,
-        scenarios: &mut Vec<TableScenario>,
-        flags: &[Override],
-        seeds: Option<u32>,
-    ) -> BugRuns {
+    pub(super) fn add(table: &Table, bug: &Bug, list: &mut ScenarioList<'_>, seeds: Option<u32>) -> BugRuns {
         let without_bug = RunSettings { changes: Vec::new(), ..bug.planted.clone() };
         let mut add = |layers: &[&RunSettings], seeds| {
-            let runs = table.add_runs(scenarios, &[&[&table.settings], layers].concat(), flags, seeds);
+            let runs = table.add_runs(list, layers, &Point::default(), &table.flags, seeds);
             runs.expect("every bug has a scenario")
         };
         let (planted, without_bug) = (add(&[&bug.planted], seeds), add(&[&without_bug], seeds));

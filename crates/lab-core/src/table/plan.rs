@@ -2,8 +2,10 @@
 //! statistic to compute) and *closed form* (the formula that predicts it) against the cell's scenario.
 
 use super::museum::BugRuns;
+use super::parameters::{Point, format_parameter};
 use super::scenarios::{CellRuns, SkipReason};
-use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
+use super::{PerColumn, Setting, Table, TableScenario, TableScenarios, Tolerance, closed_form};
+use crate::table::parse::UnparsedValue;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_run::measure::{Measure, RunRow};
@@ -13,7 +15,7 @@ use quorate_scenario::expect::Statistic;
 use quorate_scenario::expect::checks::SHARED;
 use quorate_scenario::plan::{Plan, PlanScope};
 use quorate_scenario::scenario::{copy_for_cell, with_defaults};
-use quorate_scenario::text::{Errors, Problem, Source};
+use quorate_scenario::text::{Errors, Override, Problem, Source};
 
 /// A table whose cells were all parsed successfully.
 #[derive(Debug)]
@@ -47,6 +49,10 @@ pub(super) struct MeasuredCell {
     pub(super) measure: Measure,
     /// The claimed value. This field, `closed_form` and `margin` are in the unit of the measure.
     pub(super) claimed: Option<f64>,
+    /// The claimed value as the file writes it; `None` for a formula.
+    pub(super) claimed_text: Option<String>,
+    /// Says why the row's claimed value or closed form does not apply.
+    pub(super) note: Option<String>,
     pub(super) closed_form: Option<f64>,
     pub(super) margin: Margin,
     pub(super) tolerance: String,
@@ -113,8 +119,9 @@ impl TableScenarios {
                         continue;
                     }
                 };
-                let PlannedScenario { plan, metrics, .. } = &mut planned_scenarios[runs.scenario];
-                match plan_cell(&table, row, column, runs, plan) {
+                let PlannedScenario { source, plan, metrics } = &mut planned_scenarios[runs.scenario];
+                let point = Point { values: source.setting.parameters.clone(), overrides: Vec::new() };
+                match plan_cell(&table, (row, column), &point, runs, plan) {
                     Ok(cell) => {
                         metrics.extend(cell.measure.metric_names());
 
@@ -142,12 +149,18 @@ impl TableScenarios {
 }
 
 /// Parses a cell's measure, claim, closed form and tolerance against the plan of its scenario.
-fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Plan) -> Result<MeasuredCell, Box<Problem>> {
+fn plan_cell(
+    table: &Table,
+    (row, column): (usize, usize),
+    point: &Point,
+    runs: CellRuns,
+    plan: &Plan,
+) -> Result<MeasuredCell, Box<Problem>> {
     let cell_suffix = table.cell_suffix(row, column);
-    let row = &table.rows[row];
+    let (row, column) = (&table.rows[row], &table.columns[column]);
     let cell_scope = PlanScope::of(plan);
     let scope = cell_scope.scope();
-    let written = &row.measures[column];
+    let written = row.measures.at(column).expect("a cell without a measure is skipped");
     let measure = Measure::in_plan(written.text(), plan).map_err(|error| written.expression_problem(&cell_suffix, error))?;
     let convert = |quantity: Quantity, noun: &str| {
         let (expected, found) = (measure.dimension, quantity.dimension);
@@ -156,15 +169,34 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
         }
         measure.in_unit(quantity).ok_or_else(|| format!("this duration is too large to represent{cell_suffix}"))
     };
-    let claimed = row.claimed[column]
-        .as_ref()
-        .map(|claim| convert(claim.quantity, "this value").map_err(|message| claim.location.problem(message)));
-    let closed_form = row.closed_forms[column].as_ref().map(|expression| {
-        let value = closed_form::evaluate(expression.text(), table, &scope)
-            .map_err(|error| expression.expression_problem(&cell_suffix, error))?;
-        convert(value, "this closed form").map_err(|message| expression.problem(message))
+    let evaluate = |formula: &UnparsedValue| {
+        closed_form::evaluate(formula.text(), table, point, &scope)
+            .map_err(|error| formula.expression_problem(&cell_suffix, error))
+    };
+    let (mut claim, mut formula, mut note) = (row.claimed.at(column), row.closed_forms.at(column), None);
+    if let Some(condition) = &row.condition
+        && evaluate(&condition.with_text(&format!("({})", condition.text())))?.value.is_zero()
+    {
+        (claim, formula) = (None, None);
+        note = Some(format!("the formula needs {}", condition.text().trim()));
+    }
+    let is_for_all_columns = matches!(row.claimed, PerColumn::All(_));
+    let claimed_number = claim.and_then(|claim| claim.quantity);
+    if let Some(other) =
+        claimed_number.and_then(|number| table.parameters.other_setting(point, number.dimension, is_for_all_columns))
+    {
+        claim = None;
+        let in_file = other.in_file.first().map_or("the table's own".to_string(), |value| format_parameter(*value));
+        note = Some(format!("the claimed value holds only if {} is {in_file}", other.name));
+    }
+    let claimed = claim.map(|claim| {
+        let value = claim.quantity.map_or_else(|| evaluate(&claim.location), Ok)?;
+        convert(value, "this value").map_err(|message| claim.location.problem(message))
     });
-    let tolerance = row.tolerance[column].as_ref().unwrap_or(&Tolerance::Exact);
+    let claimed_text = claim.filter(|claim| claim.quantity.is_some()).map(|claim| claim.location.describe());
+    let closed_form =
+        formula.map(|formula| convert(evaluate(formula)?, "this closed form").map_err(|message| formula.problem(message)));
+    let tolerance = row.tolerance.at(column).unwrap_or(&Tolerance::Exact);
     let margin = match tolerance {
         Tolerance::Exact => Margin::Absolute(0.0),
         Tolerance::Relative(fraction) => Margin::Relative(*fraction),
@@ -181,12 +213,16 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
         },
     };
     let (claimed, closed_form) = (claimed.transpose()?, closed_form.transpose()?);
-    Ok(MeasuredCell { runs, measure, claimed, closed_form, margin, tolerance: tolerance.describe() })
+    Ok(MeasuredCell { runs, measure, claimed, claimed_text, note, closed_form, margin, tolerance: tolerance.describe() })
 }
 
 impl TablePlan {
     pub fn name(&self) -> &str {
         &self.table.name
+    }
+
+    pub fn setting(&self) -> Setting {
+        Setting::of(&self.table)
     }
 
     /// The number of nodes in the runs of a cell; `None` if the cell has no runs.
@@ -201,10 +237,13 @@ impl TablePlan {
         self.scenarios.iter().map(|scenario| (&scenario.source, &scenario.plan))
     }
 
-    pub fn scenario_text(&self, index: usize, file: &Source<'_>) -> Result<String, Errors> {
+    /// A copy of a scenario that needs no other file. `measure` becomes its measure `cell`.
+    pub fn scenario_text(&self, index: usize, file: &Source<'_>, measure: Option<&str>) -> Result<String, Errors> {
         let PlannedScenario { source, plan, .. } = &self.scenarios[index];
         let copy = if self.table.judges_expectations() { with_defaults } else { copy_for_cell };
-        copy(plan, file, &source.overrides)
+        let measure =
+            measure.map(|text| Override { key: "measures.cell".to_string(), value: toml::Value::from(text).to_string() });
+        copy(plan, file, &source.overrides.iter().cloned().chain(measure).collect::<Vec<_>>())
     }
 
     /// All runs, ordered by scenario and seed.

@@ -20,22 +20,22 @@ impl Table {
     /// Returns the reduced table, with a note that lists what was omitted. Each cell keeps its original seed count too, so that
     /// a difference that may be sampling noise is reported as undecided.
     pub fn quick(mut self) -> Table {
-        let Quick { seeds_max, runs_max, without } = self.quick.clone();
-        let kept_columns: Vec<bool> = self.columns.iter().map(|column| !without.contains(&column.name)).collect();
-        retain_columns(&mut self.columns, &kept_columns);
+        let Quick { seeds_max, runs_max, mut without } = self.quick.clone();
+        let column_count = self.columns.len();
+        self.columns = self.columns.iter().filter(|column| !self.leaves_out(column, &without)).cloned().collect();
+        if self.columns.len() == column_count {
+            without.retain(|name| !self.headings_in_file.contains(name));
+        }
         self.rows.retain(|row| !without.contains(&row.name));
         self.bugs.retain(|bug| !without.contains(&bug.name));
         for row in &mut self.rows {
-            retain_columns(&mut row.claimed, &kept_columns);
-            retain_columns(&mut row.closed_forms, &kept_columns);
-            retain_columns(&mut row.tolerance, &kept_columns);
             if let Some(search) = row.search.as_mut().filter(|search| search.runs > runs_max) {
                 (search.runs, self.answer) = (runs_max, None);
             }
         }
         self.comparison.iter_mut().for_each(|comparison| comparison.leave_out(&without));
         // The table's prose answer may quote a fitted exponent, which changes when columns are dropped.
-        if kept_columns.contains(&false) && self.rows.iter().any(|row| row.growth.is_some()) {
+        if self.columns.len() < column_count && self.rows.iter().any(|row| row.growth.is_some()) {
             self.answer = None;
         }
         self.seeds_max = seeds_max;
@@ -51,9 +51,4 @@ impl Table {
         self.note = (!remarks.is_empty()).then(|| remarks.join(" "));
         self
     }
-}
-
-fn retain_columns<T>(values: &mut Vec<T>, is_kept: &[bool]) {
-    let mut is_kept = is_kept.iter();
-    values.retain(|_| is_kept.next() == Some(&true));
 }

@@ -1,11 +1,12 @@
 //! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
 //! value with the claimed value, or with a *closed form* (a formula that predicts the value).
 
+use super::parameters::LATENCY;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::print::CellText;
 use super::scenarios::SkipReason;
 use super::{Answer, Basis, museum};
-use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
+use super::{CellSetting, ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, Setting, SourceKind};
 use quorate_engine::outcome::Digest;
 use quorate_run::measure::{Estimate, MissingRule, RunRow, Statistics};
 use quorate_run::run::run_set::{NO_IO, RunSet};
@@ -31,6 +32,7 @@ pub struct TableReport {
     pub source: String,
     pub source_kind: SourceKind,
     pub note: Option<String>,
+    pub setting: Setting,
     pub columns: Vec<String>,
     pub rows: Vec<RowReport>,
     /// Whether the table is a *museum*, whose rows are published bugs.
@@ -92,6 +94,8 @@ pub enum CellVerdict {
     Undecided,
     /// The cell's protocol is not in the registry, so nothing ran.
     NotBuilt,
+    /// The row cannot take the column's parameters, so nothing ran.
+    Skipped,
 }
 
 /// A check that found violations in the runs of a cell.
@@ -104,10 +108,11 @@ pub struct FailedCheck {
 }
 
 /// The information needed to reproduce the runs of a cell.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Provenance {
-    /// The scenario's path as written in the table.
+    /// A name by which a command in any folder finds the scenario.
     pub scenario: String,
+    pub setting: CellSetting,
     /// Changes to the scenario as `key=value`, in the form that `--set` accepts.
     pub set: Vec<String>,
     /// Number of seeds, at least 1.
@@ -125,6 +130,7 @@ impl CellVerdict {
             CellVerdict::Differs => "differs",
             CellVerdict::Undecided => "undecided",
             CellVerdict::NotBuilt => "not-built",
+            CellVerdict::Skipped => "skipped",
         }
     }
 }
@@ -164,7 +170,8 @@ impl TablePlan {
             answer_template: table.answer.clone(),
             source: table.source.clone(),
             source_kind: table.source_kind,
-            note: table.note.clone(),
+            note: self.note(),
+            setting: self.setting(),
             columns,
             rows: rows.chain(bugs).collect(),
             is_museum,
@@ -175,18 +182,35 @@ impl TablePlan {
         report
     }
 
+    /// The table's note, which may state timers, and what has become of those.
+    fn note(&self) -> Option<String> {
+        let mut scales: Vec<u32> = self.plans().map(|plan| plan.timer_scale).filter(|scale| *scale > 1).collect();
+        scales.sort_unstable();
+        scales.dedup();
+        let has_other_latency = self.table.parameters.get(LATENCY).is_some_and(|latency| latency.flag.is_some());
+        if scales.is_empty() || !has_other_latency {
+            return self.table.note.clone();
+        }
+        let scales: Vec<String> = scales.into_iter().map(|scale| format_count(scale.into())).collect();
+        let remark = format!("To suit the latency, timers, timeouts and the runs are {} times as long.", scales.join(" or "));
+        let separator = if self.table.comparison.is_some() { "\n" } else { " " };
+        Some(self.table.note.iter().cloned().chain([remark]).collect::<Vec<_>>().join(separator))
+    }
+
     fn row_report(&self, index: usize, runs_by_scenario: &[&[RunRow]]) -> RowReport {
         let row = &self.table.rows[index];
         let mut cells = Vec::new();
         let mut measurements = Vec::new();
-        for (column, (cell, claim)) in self.cells[index].iter().zip(&row.claimed).enumerate() {
+        for (column, cell) in self.cells[index].iter().enumerate() {
+            let claim = row.claimed.at(&self.table.columns[column]);
             cells.push(match cell {
-                PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim, reason),
+                PlannedCell::Skipped(SkipReason::Unfit(reason)) => skipped_cell(reason),
                 PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
                 PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
-                    let (plain, estimate) = measured_cell(self, cell, claim.as_ref(), runs);
+                    let (plain, estimate) = measured_cell(self, cell, runs);
                     measurements.extend(self.nodes(index, column).map(f64::from).zip(plain.measured));
                     qualified_cell(cell, plain, estimate)
                 }
@@ -195,7 +219,7 @@ impl TablePlan {
         RowReport {
             name: row.name.clone(),
             measure: row.describe_measures(),
-            note: row.note.clone(),
+            note: row.note.as_deref().map(|note| self.table.parameters.fill_in(note)),
             cells,
             growth: row.growth.map(|order| order.fit(&measurements)),
             claimed_basis: row.claimed_basis,
@@ -219,19 +243,26 @@ impl TablePlan {
 /// Builds a cell that shows only the claimed value, because its protocol is not in the registry.
 fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
     // The protocol's metrics are unknown, so the unit comes from the claim.
-    let unit = claim.map(|claim| unit_of(claim.quantity.dimension));
-    let claimed = claim.zip(unit).and_then(|(claim, unit)| Some((in_unit(claim.quantity, unit)?, claim.shown.clone())));
+    let claim = claim.and_then(|claim| Some((claim.quantity?, claim.location.describe())));
+    let unit = claim.as_ref().map(|(quantity, _)| unit_of(quantity.dimension));
+    let claimed = claim.zip(unit).and_then(|((quantity, shown), unit)| Some((in_unit(quantity, unit)?, shown)));
     Cell { verdict: Some(CellVerdict::NotBuilt), claimed, unit, notes: vec![reason.to_string()], ..Cell::default() }
 }
 
+pub(super) fn skipped_cell(reason: &str) -> Cell {
+    Cell { verdict: Some(CellVerdict::Skipped), notes: vec![reason.to_string()], ..Cell::default() }
+}
+
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
-fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[RunRow]) -> (Cell, Estimate) {
+fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, runs: &[RunRow]) -> (Cell, Estimate) {
     let scenario = &plan.scenarios[cell.runs.scenario];
     let set = RunSet::in_memory(&[], Some((&cell.measure, Some(MissingRule::Unmet))), runs);
     let unified = set.estimate(0).expect(NO_IO);
     let estimate = set.statistics_by_rule(0, Rigour::REPORTED).expect(NO_IO);
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
+    notes.extend(cell.note.clone());
+    notes.extend(scenario.source.fixed_parameters.iter().map(|name| format!("this row has its own {name}")));
     notes.extend(unified.notes());
     notes.extend(cell.measure.period().map(|period| format!("the values are per {period}")));
     let overloaded = Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical());
@@ -250,7 +281,9 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
     }
     let measured = Cell {
         verdict,
-        claimed: cell.claimed.zip(claim.map(|claim| claim.shown.clone())),
+        claimed: cell
+            .claimed
+            .map(|value| (value, cell.claimed_text.clone().unwrap_or_else(|| CellText::of_value(value, cell.measure.unit)))),
         closed_form: cell.closed_form,
         measured: estimate.value,
         interval: estimate.interval,
@@ -285,7 +318,8 @@ pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[RunRow]) -> Ce
         notes: checks.iter().filter_map(|check| describe_failed_check(check, runs.len())).collect(),
         failed_checks: failed_checks.collect(),
         provenance: Some(Provenance {
-            scenario: scenario.source.path.clone(),
+            scenario: scenario.source.name.clone(),
+            setting: scenario.source.setting.clone(),
             set: scenario.source.overrides.iter().map(|change| format!("{}={}", change.key, change.value)).collect(),
             seeds: runs.len() as u32,
             first_seed: scenario.plan.seed,

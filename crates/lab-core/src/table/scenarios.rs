@@ -2,12 +2,33 @@
 //! overrides share their runs.
 
 use super::museum::BugRuns;
-use super::{RunSettings, ScenarioChange, Table};
+use super::parameters::{LATENCY, Point, derived_key, is_key_of, name_in_scenarios};
+use super::{CellSetting, QUICK_SEEDS_DEFAULT, RunSettings, ScenarioChange, Table};
 use crate::table::parse::UnparsedValue;
 use quorate_harness::registry::Registry;
+use quorate_scenario::arithmetic::{Dimension, Quantity};
 use quorate_scenario::suggest::did_you_mean;
 use quorate_scenario::text::short_keys::stands_for;
 use quorate_scenario::text::{Errors, Origin, Override, Problem};
+
+/// A cell runs at least so many seeds if a flag makes its network random.
+const RANDOM_NETWORK_SEEDS: u32 = 50;
+const RANDOM_NETWORK_KEYS: [&str; 4] = ["network.loss", "network.duplication", "network.bursts", "network.corruption"];
+
+/// What the caller has read about a scenario that the table names.
+#[derive(Clone, Default, Debug)]
+pub struct ScenarioFile {
+    /// A name by which a command in any folder finds the file.
+    pub name: String,
+    /// The names under its `[parameters]`.
+    pub parameters: Vec<String>,
+}
+
+/// The scenarios that the cells have asked for so far.
+pub(super) struct ScenarioList<'a> {
+    pub(super) scenarios: Vec<TableScenario>,
+    read: &'a dyn Fn(&str) -> ScenarioFile,
+}
 
 /// A table with the scenarios that its cells need.
 #[derive(Debug)]
@@ -25,6 +46,8 @@ pub(super) enum SkipReason {
     NotBuilt(String),
     /// The row's `without` list names this column.
     LeftOut,
+    /// The row cannot take the column's parameters, for this reason.
+    Unfit(String),
 }
 
 /// Identifies the runs that a cell uses.
@@ -42,6 +65,14 @@ pub(crate) struct CellRuns {
 pub struct TableScenario {
     /// The path as written in the table, relative to the table's folder.
     pub path: String,
+    /// See [`ScenarioFile::name`].
+    pub name: String,
+    /// The table's parameters and flags that reach the scenario.
+    pub(super) setting: CellSetting,
+    /// Whether a flag has given one of those parameters its value.
+    pub has_other_parameters: bool,
+    /// The parameters that a flag has set, but for which the cell's own settings have a value.
+    pub(super) fixed_parameters: Vec<String>,
     /// In the order in which they apply. Each key appears once.
     pub overrides: Vec<Override>,
     /// Number of seeds to run, starting at the scenario's seed. This is the maximum over the cells that share the scenario.
@@ -55,16 +86,21 @@ pub struct TableScenario {
 }
 
 impl Table {
-    /// Finds the scenarios for all cells, skipping cells whose protocol is not in `registry`. The command-line arguments `flags`
-    /// (`--set`) and `seeds` override the table's settings.
+    /// Finds the scenarios for all cells, skipping cells whose protocol is not in `registry`. `read` gets the paths as the table
+    /// writes them. `seeds` overrides the table's settings.
     ///
     /// # Errors
     /// Fails if neither the table, the column nor the row names a scenario for some cell.
-    pub fn scenarios(mut self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
-        let mut scenarios: Vec<TableScenario> = Vec::new();
+    pub fn scenarios(
+        mut self,
+        registry: &Registry,
+        read: &dyn Fn(&str) -> ScenarioFile,
+        seeds: Option<u32>,
+    ) -> Result<TableScenarios, Errors> {
+        let mut list = ScenarioList { scenarios: Vec::new(), read };
         if let Some(mut comparison) = self.comparison.take() {
-            let planned = comparison.scenarios(&self, registry, flags, seeds);
-            scenarios = planned.map_err(|problem| Errors::new(&self.file, vec![*problem]))?;
+            let planned = comparison.add_scenarios(&self, registry, &mut list, seeds);
+            planned.map_err(|problem| Errors::new(&self.file, vec![*problem]))?;
             self.answer = self.answer.filter(|_| !comparison.has_fewer_seeds());
             self.comparison = Some(comparison);
         }
@@ -73,21 +109,27 @@ impl Table {
         for row in &self.rows {
             let mut row_runs = Vec::new();
             for column in &self.columns {
-                if row.without.contains(&column.name) {
+                if self.leaves_out(column, &row.without) {
                     row_runs.push(Err(SkipReason::LeftOut));
                     continue;
                 }
-                let layers = [&self.settings, &column.settings, &row.settings];
-                if let Some(missing) = unknown_protocol(registry, &overrides(&merge_changes(&layers, flags), flags)) {
+                if row.measures.at(column).is_none() {
+                    row_runs.push(Err(SkipReason::Unfit("the row has a measure only for each column of the file".to_string())));
+                    continue;
+                }
+                let flags = [&self.flags[..], &column.point.overrides].concat();
+                let changes = merge_changes(&[&self.settings, &column.settings, &row.settings], &flags);
+                if let Some(missing) = unknown_protocol(registry, &overrides(&changes, &flags)) {
                     row_runs.push(Err(SkipReason::NotBuilt(missing)));
                     continue;
                 }
-                let Some(runs) = self.add_runs(&mut scenarios, &layers, flags, seeds) else {
+                let Some(runs) = self.add_runs(&mut list, &[&column.settings, &row.settings], &column.point, &flags, seeds)
+                else {
                     let message = format!(
                         "column \"{}\" has no scenario; set \"scenario\" in the table, the column or the row",
                         column.name
                     );
-                    problems.push(*row.measures[0].problem(message));
+                    problems.push(*row.first_measure().problem(message));
                     continue;
                 };
                 row_runs.push(Ok(runs));
@@ -97,26 +139,24 @@ impl Table {
         if !problems.is_empty() {
             return Err(Errors::new(&self.file, problems));
         }
-        let bugs: Vec<BugRuns> = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
-        // The table's prose answer describes the runs that the file specifies, and may be false for other runs.
+        let bugs: Vec<BugRuns> = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut list, seeds)).collect();
+        // The table's answer describes the runs that the file specifies, and may be false for other runs.
         let has_fewer_seeds = |runs: &CellRuns| runs.seeds < runs.seeds_in_file;
-        let mut all_runs = cells.iter().flatten().flatten().chain(bugs.iter().map(|bug| &bug.planted));
-        if !flags.is_empty() || all_runs.any(has_fewer_seeds) {
+        if cells.iter().flatten().flatten().chain(bugs.iter().map(|bug| &bug.planted)).any(has_fewer_seeds) {
             self.answer = None;
         }
-        let notes = Vec::from_iter(flags.iter().filter_map(|flag| self.describe_replaced_values(flag)).chain(self.note.clone()));
+        let notes = self.flags.iter().filter_map(|flag| self.describe_replaced_values(flag));
+        let notes = Vec::from_iter(notes.chain(self.describe_note()));
         self.note = (!notes.is_empty()).then(|| notes.join(" "));
-        Ok(TableScenarios { table: self, cells, bugs, scenarios })
+        Ok(TableScenarios { table: self, cells, bugs, scenarios: list.scenarios })
     }
 
-    /// The name of a column or a row often states the value that the flag replaces.
-    fn describe_replaced_values(&self, Override { key, value }: &Override) -> Option<String> {
-        let sets_key = |layer: &RunSettings| layer.changes.iter().any(|setting| stands_for(key, &setting.change.key));
-        let parts = match self.columns.iter().any(|column| sets_key(&column.settings)) {
-            true => "columns",
-            false => self.rows.iter().any(|row| sets_key(&row.settings)).then_some("rows")?,
-        };
-        Some(format!("ALL {parts} have {key} = {value}, whatever their names say, because --set replaces their values."))
+    /// The name of a row often states the value that the flag replaces.
+    fn describe_replaced_values(&self, flag: &Override) -> Option<String> {
+        let is_replaced = self.rows.iter().flat_map(|row| &row.settings.changes).any(|change| is_replaced_by(change, flag));
+        let Override { key, value } = flag;
+        is_replaced
+            .then(|| format!("ALL rows have {key} = {value}, whatever their names say, because --set replaces their values."))
     }
 
     /// The scenario files that the table, its columns and its rows name.
@@ -125,29 +165,90 @@ impl Table {
         columns.chain(rows).chain([&self.settings]).filter_map(|layer| Some(layer.scenario.as_ref()?.text().trim()))
     }
 
-    /// Registers a cell's runs in `scenarios`, reusing an identical scenario if there is one. `layers` are ordered from least to
-    /// most specific. Returns `None` if no layer names a scenario.
+    /// Registers a cell's runs in `list`, reusing an identical scenario if there is one. The table's settings apply first, then
+    /// the parameters of `point`, then `layers` in their order, then `flags`. Returns `None` if nothing names a scenario.
     pub(super) fn add_runs(
         &self,
-        scenarios: &mut Vec<TableScenario>,
+        list: &mut ScenarioList<'_>,
         layers: &[&RunSettings],
+        point: &Point,
         flags: &[Override],
         seeds: Option<u32>,
     ) -> Option<CellRuns> {
-        let path_location = most_specific(layers, |layer| layer.scenario.clone())?;
-        let seeds_in_file = most_specific(layers, |layer| layer.seeds).unwrap_or(1);
-        let seeds = seeds.unwrap_or(seeds_in_file.min(self.seeds_max));
-        let table_changes = merge_changes(layers, flags);
+        let all_layers = [&[&self.settings], layers].concat();
+        let path_location = most_specific(&all_layers, |layer| layer.scenario.clone())?;
+        let path = path_location.text().trim().to_string();
+        let seeds_min = if flags.iter().any(makes_network_random) { RANDOM_NETWORK_SEEDS } else { 1 };
+        let seeds_in_file = most_specific(&all_layers, |layer| layer.seeds).unwrap_or(1).max(seeds_min);
+        let seeds = seeds.unwrap_or(seeds_in_file.min(self.seeds_max.max(seeds_min.min(QUICK_SEEDS_DEFAULT))));
+
+        let file = (list.read)(&path);
+        let is_fixed = |name: &str| layers.iter().any(|layer| fixes_parameter(layer, name));
+        let (fixed, followed): (Vec<_>, Vec<_>) = point.values.iter().cloned().partition(|(name, _)| is_fixed(name));
+        let mut of_table = self.settings.clone();
+        for (name, value) in &followed {
+            of_table.changes.retain(|change| !is_fixing(change, name));
+            let changes = parameter_overrides(name, *value, &file, &of_table);
+            of_table.changes.extend(changes.into_iter().map(|change| ScenarioChange { change, location: path_location.clone() }));
+        }
+        let table_changes = merge_changes(&[&[&of_table], layers].concat(), flags);
         let overrides = overrides(&table_changes, flags);
-        let is_same = |existing: &TableScenario| existing.path == path_location.text() && existing.overrides == overrides;
+
+        let scenarios = &mut list.scenarios;
+        let is_same = |existing: &TableScenario| existing.path == path && existing.overrides == overrides;
         let scenario = scenarios.iter().position(is_same).unwrap_or_else(|| {
-            let (path, file) = (path_location.text().trim().to_string(), self.file.clone());
-            scenarios.push(TableScenario { path, overrides, seeds: 0, path_location, table_changes, file });
+            let has_flag = |name: &String| self.parameters.get(name).is_some_and(|parameter| parameter.flag.is_some());
+            scenarios.push(TableScenario {
+                path,
+                name: file.name,
+                has_other_parameters: point.values.iter().any(|(name, _)| has_flag(name)),
+                fixed_parameters: fixed.into_iter().map(|(name, _)| name).filter(has_flag).collect(),
+                setting: CellSetting { parameters: followed, overrides: flags.to_vec() },
+                overrides,
+                seeds: 0,
+                path_location,
+                table_changes,
+                file: self.file.clone(),
+            });
             scenarios.len() - 1
         });
         scenarios[scenario].seeds = scenarios[scenario].seeds.max(seeds);
         Some(CellRuns { scenario, seeds, seeds_in_file })
     }
+}
+
+/// One seed of such a network shows luck, and no cost.
+fn makes_network_random(Override { key, value }: &Override) -> bool {
+    let is_distribution = key.trim().ends_with(LATENCY) && value.trim_start().starts_with('{');
+    let is_zero = value.trim().parse() == Ok(0.0);
+    is_distribution || (RANDOM_NETWORK_KEYS.iter().any(|random| key.trim().starts_with(random)) && !is_zero)
+}
+
+/// Hands a parameter to a scenario. If that has no such parameter, it gets one, from which its key is derived.
+fn parameter_overrides(name: &str, value: Quantity, file: &ScenarioFile, of_table: &RunSettings) -> Vec<Override> {
+    let own_name = name_in_scenarios(name);
+    let literal = value.to_literal();
+    let is_number = value.dimension == Dimension::Plain && !literal.contains('/');
+    let literal = if is_number { literal } else { format!("\"{literal}\"") };
+    let is_derived = |key: &str| {
+        file.parameters.iter().any(|known| known == own_name) || of_table.changes.iter().any(|setting| setting.change.key == key)
+    };
+    let derivation = derived_key(name).filter(|key| !is_derived(key));
+    let derivation = derivation.map(|key| Override { key: key.to_string(), value: format!("\"{own_name}\"") });
+    [Override { key: format!("parameters.{own_name}"), value: literal }].into_iter().chain(derivation).collect()
+}
+
+/// Whether a change gives a parameter, or the key that is derived from it, a value of its own.
+fn is_fixing(ScenarioChange { change, location }: &ScenarioChange, name: &str) -> bool {
+    is_key_of(name, &change.key) && !location.mentions(name_in_scenarios(name))
+}
+
+pub(super) fn fixes_parameter(layer: &RunSettings, name: &str) -> bool {
+    layer.changes.iter().any(|change| is_fixing(change, name))
+}
+
+pub(super) fn is_replaced_by(setting: &ScenarioChange, flag: &Override) -> bool {
+    stands_for(&flag.key, &setting.change.key)
 }
 
 /// Returns the value from the most specific layer that has one.
@@ -164,7 +265,7 @@ fn merge_changes(layers: &[&RunSettings], flags: &[Override]) -> Vec<ScenarioCha
             None => changes.push(setting.clone()),
         }
     }
-    changes.retain(|setting| !flags.iter().any(|flag| stands_for(&flag.key, &setting.change.key)));
+    changes.retain(|setting| !flags.iter().any(|flag| is_replaced_by(setting, flag)));
     changes
 }
 
@@ -202,6 +303,12 @@ impl TableScenario {
         (!problems.is_empty()).then(|| Errors::new(&self.file, problems))
     }
 
+    /// Whether one of the errors is about a flag that names no parameter.
+    pub fn blames_flag(&self, errors: &Errors) -> bool {
+        let origin = |flag: &Override| Origin::Flag(format!("{}={}", flag.key, flag.value));
+        self.setting.overrides.iter().any(|flag| errors.problems.iter().any(|problem| problem.origin == origin(flag)))
+    }
+
     /// Builds an error that points at the scenario's path in the table file.
     pub fn unreadable_error(&self, reason: &str) -> Errors {
         Errors::new(&self.file, vec![*self.path_location.problem(reason)])
@@ -217,5 +324,23 @@ impl TableScenarios {
     /// The scenarios, each once, in the order in which cells need them.
     pub fn as_slice(&self) -> &[TableScenario] {
         &self.scenarios
+    }
+
+    /// Removes each scenario that has a reason. Its cells are skipped, and the report gives the reason.
+    pub fn skip(&mut self, reasons: &[Option<String>]) {
+        assert_eq!(reasons.len(), self.scenarios.len(), "each scenario needs an entry");
+        assert!(self.bugs.is_empty() || reasons.iter().all(Option::is_none), "a bug has no parameters, so it is never skipped");
+        let mut kept = 0..;
+        let new_index = |reason: &Option<String>| reason.clone().map_or_else(|| Ok(kept.next().unwrap_or_default()), Err);
+        let new_indices: Vec<Result<usize, String>> = reasons.iter().map(new_index).collect();
+        for cell in self.cells.iter_mut().flatten() {
+            if let Ok(runs) = *cell {
+                *cell =
+                    new_indices[runs.scenario].clone().map(|scenario| CellRuns { scenario, ..runs }).map_err(SkipReason::Unfit);
+            }
+        }
+        self.table.comparison.iter_mut().for_each(|comparison| comparison.planned.renumber(&new_indices));
+        let mut is_kept = reasons.iter().map(Option::is_none);
+        self.scenarios.retain(|_| is_kept.next() == Some(true));
     }
 }

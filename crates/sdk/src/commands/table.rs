@@ -3,19 +3,21 @@
 
 mod servers;
 
-use crate::built_in::library;
 use crate::built_in::version::with_commit;
 use crate::files::{check_extension, write_file};
 use crate::flags::{TableFlags, TableFormat};
-use crate::loading::table_plan::{LoadedTable, plan_table, select_cell};
+use crate::loading::table_plan::{LoadedTable, TableChanges, load_plan, scenario_path, select_cell};
 use crate::loading::{Loader, tables};
 use crate::running::table::{default_figure, run_plan, with_caveats};
-use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print, print_json, program};
+use crate::terminal::{
+    CliError, Format, ListRequest, SourceTexts, Status, classify_failure, print, print_json, program, shell_quoted,
+};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
 use quorate_lab_core::figures::{Chart, Width};
 use std::path::{Path, PathBuf};
 
+const PARAMETER_HINT: &str = "For other parameters, add --set NAME=VALUE, or --vary NAME=VALUE,VALUE.\n";
 const CELL_HINT: &str = "To print the scenario of a cell, add --cell 'ROW | COLUMN' (names or numbers).\n\
     To draw its run, give the table and that flag to the command trace.\n";
 
@@ -40,7 +42,8 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
     let report = run_plan(&plan, flags.threads, "runs")?;
     match flags.format {
-        TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
+        TableFormat::Text if report.setting.parameters.is_empty() => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
+        TableFormat::Text => print(&format!("{}\n{PARAMETER_HINT}{CELL_HINT}", report.to_text()))?,
         TableFormat::Md => print(&report.to_markdown())?,
         TableFormat::Csv => print(&report.to_csv())?,
         TableFormat::Latex => print(&report.to_latex())?,
@@ -56,14 +59,24 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
 /// Prints the scenario of a cell, below comments that say how the cell uses it.
 fn print_cell(table: &LoadedTable, text: &str) -> Result<Status, CliError> {
     let cell = select_cell(table, text)?;
-    let (scenario, _) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
-    let texts = SourceTexts::read(&library::join(&table.folder, &scenario.path))?;
-    let copy = table.scenario_text(cell.scenario, &texts.source());
+    let (scenario, plan) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
+    let measure = table.measure_of_run(&cell, plan.seed);
+    let measure = measure.map_err(|failure| classify_failure(&failure, format!("{}: {failure}", table.name())))?;
+    let texts = SourceTexts::read(&scenario_path(&table.folder, &scenario.path))?;
+    let copy = table.scenario_text(cell.scenario, &texts.source(), measure.as_deref());
     let copy = copy.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
-    let runs = (cell.seeds > 0).then(|| format!("To repeat its runs: {} run FILE --seeds {}", program(), cell.seeds));
-    let comments =
-        [format!("The cell \"{}\" of the table {}.", cell.name, table.name())].into_iter().chain(cell.note).chain(runs);
-    let lines = comments.flat_map(|comment| wrap::lines(one_line(&comment).split(' '), &[78]));
+    let mut comments = vec![format!("The cell \"{}\" of the table {}.", cell.name, table.name())];
+    comments.extend(table.setting().sentence().into_iter().chain(cell.note.clone()));
+    let statistic = table.statistic_of(&cell).map_or_else(String::new, |text| format!(" --columns {}", shell_quoted(text)));
+    let number = match (cell.measures_last_operation, cell.seeds) {
+        (false, _) => "The report shows the number of the table as the measure \"cell\".",
+        (true, 1) => "The measure \"cell\" is the number of the table. The other lines of the report include the warm-up.",
+        (true, _) => "The table shows a mean. The measure \"cell\" is the value of the first seed, whose times it names.",
+    };
+    comments.extend(measure.filter(|_| statistic.is_empty()).map(|_| number.to_string()));
+    let seeds = if cell.measures_last_operation { 1 } else { cell.seeds };
+    comments.extend((cell.seeds > 0).then(|| format!("To repeat its runs: {} run FILE --seeds {seeds}{statistic}", program())));
+    let lines = comments.iter().flat_map(|comment| wrap::lines(one_line(comment).split(' '), &[78]));
     print(&format!("# {}\n{copy}", lines.collect::<Vec<_>>().join("\n# ")))?;
     Ok(Status::Held)
 }
@@ -98,7 +111,5 @@ fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
 }
 
 fn load_plan_for_flags(loader: &Loader, path: &Path, flags: &TableFlags) -> Result<LoadedTable, CliError> {
-    let (table, texts) = tables::load(path)?;
-    let table = if flags.quick { table.quick() } else { table };
-    plan_table(loader, path, table, &texts, &flags.set, flags.seeds)
+    load_plan(loader, path, TableChanges { set: &flags.set, vary: &flags.vary, seeds: flags.seeds, is_quick: flags.quick })
 }

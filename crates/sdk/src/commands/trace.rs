@@ -3,7 +3,7 @@
 use crate::event_tables::{Encoding, write_tables};
 use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
-use crate::loading::table_plan::{load_plan, select_cell};
+use crate::loading::table_plan::{TableChanges, load_plan, select_cell};
 use crate::loading::{Loader, ScenarioInput, tables};
 use crate::running::cell::CellRun;
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
@@ -232,7 +232,11 @@ fn size_warning(request_bytes: usize) -> Option<String> {
 }
 
 fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Result<CellRun, CliError> {
-    let table = load_plan(scenario.loader, &tables::resolve(scenario.path)?, scenario.sets, None)?;
+    let table = load_plan(
+        scenario.loader,
+        &tables::resolve(scenario.path)?,
+        TableChanges { set: scenario.sets, ..TableChanges::default() },
+    )?;
     let cell = select_cell(&table, text)?;
     cell.note.iter().for_each(|note| print_to_stderr(&format!("note: {}\n", one_line(note))));
     CellRun::new(&table, &cell, seed).map_err(|failure| classify_failure(&failure, format!("{}: {failure}", table.name())))

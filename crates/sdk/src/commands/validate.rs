@@ -2,6 +2,7 @@
 
 use crate::files::scenario_files;
 use crate::flags::ValidateFlags;
+use crate::loading::table_plan::{self, TableChanges};
 use crate::loading::{Loader, ScenarioInput};
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::sets_of_points;
@@ -68,7 +69,7 @@ enum Validity {
 fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
     let is_table = path != Path::new("-") && SourceTexts::read(path).is_ok_and(|texts| is_table(&texts.source()));
     let validity = if is_table {
-        crate::loading::table_plan::load_plan(loader, path, sets, None)
+        table_plan::load_plan(loader, path, TableChanges { set: sets, ..TableChanges::default() })
             .map(|plan| Validity::Valid(ValidFile { name: plan.name().to_string(), ..ValidFile::default() }))
     } else {
         validate_points(loader, path, sets)

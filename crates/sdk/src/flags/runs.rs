@@ -517,9 +517,12 @@ pub(crate) struct TableFlags {
     /// Number of seeds for each cell. Default: the number in the file.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
-    /// Override a key in the scenario of every cell, such as --set network.loss=0.05. Can be repeated.
+    /// Set a parameter, such as nodes=7 or latency=80ms, or a key in the scenario of every cell, such as network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// Give a column to each value of a parameter or key, such as nodes=4,7,9. Can be repeated.
+    #[arg(long = "vary", value_name = "KEY=VALUES")]
+    pub(crate) vary: Vec<String>,
     /// Output format.
     #[arg(long, value_enum, default_value_t = TableFormat::Text)]
     pub(crate) format: TableFormat,

@@ -4,11 +4,16 @@
 use super::scenario_file::did_you_mean;
 use crate::built_in::features::missing_library_note;
 use crate::built_in::{library, museum};
-use crate::terminal::{CliError, ListRequest, ListRow, PathText, SourceTexts, Status, append_rows, append_wrapped, program};
-use quorate_engine::collections::ChunkMap;
+use crate::terminal::{
+    CliError, Format, ListRequest, ListRow, PathText, SourceTexts, Status, append_rows, append_wrapped, program,
+};
+use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_lab_core::table::{Basis, Comparison, Row, Table, parse};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
+
+/// The table that a new user starts with.
+const FIRST_TABLE: &str = "costs";
 
 pub(crate) struct TableFile {
     pub(crate) path: PathBuf,
@@ -89,6 +94,7 @@ impl TableFile {
         json!({
             "name": self.table.name,
             "summary": self.table.summary,
+            "topic": self.table.topic,
             "question": self.table.question,
             "source": self.table.source,
             "bases": self.table.bases().into_iter().map(Basis::name).collect::<Vec<_>>(),
@@ -101,11 +107,22 @@ impl TableFile {
 
 /// Lists the tables that the caller has chosen from [`load_all`].
 pub(crate) fn list(tables: &[TableFile], request: &ListRequest<'_>) -> Result<Status, CliError> {
-    let row = |TableFile { table, .. }: &TableFile| {
-        ListRow::new(&table.name, format!("[{}] {}", table.describe_bases(), table.summary))
+    // The cost tables come first, by topic. The first topic is that of the table to start with.
+    let first_topic = tables.iter().find(|file| file.table.name == FIRST_TABLE).and_then(|file| file.table.topic.as_ref());
+    let mut tables: Vec<&TableFile> = tables.iter().collect();
+    if request.format == Format::Text {
+        tables.compact_sort_by_key(|TableFile { table, .. }| {
+            (table.topic.is_none(), table.topic.as_ref() != first_topic, table.topic.clone(), table.name != FIRST_TABLE)
+        });
+    }
+    let has_topics = tables.iter().any(|file| file.table.topic.is_some());
+    let row = |TableFile { table, .. }: &&TableFile| {
+        let group = table.topic.as_ref().map_or("Other tables".to_string(), |topic| format!("Cost tables: {topic}"));
+        let row = ListRow::new(&table.name, format!("[{}] {}", table.describe_bases(), table.summary));
+        ListRow { keyword: table.topic.clone().unwrap_or_default(), group: has_topics.then_some(group), ..row }
     };
     let footer = |rows: &[ListRow]| {
-        let first = rows.iter().find(|row| row.name == "costs").unwrap_or(&rows[0]);
+        let first = rows.iter().find(|row| row.name == FIRST_TABLE).unwrap_or(&rows[0]);
         let mut text = String::new();
         append_wrapped(&mut text, "", &format!("To run one: {0} table NAME. Start with: {0} table {1}", program(), first.name));
         text + &format!("For real servers: {} table {} --allow-programs\n", program(), museum::NAME)
@@ -113,7 +130,7 @@ pub(crate) fn list(tables: &[TableFile], request: &ListRequest<'_>) -> Result<St
     if files_by_name()?.is_empty() {
         crate::terminal::print_to_stderr(&format!("no tables{}\n", missing_library_note()));
     }
-    request.print(tables, row, TableFile::to_json, footer)
+    request.print(&tables, row, |file| file.to_json(), footer)
 }
 
 /// Formats the description of a table for `quorate describe`.
@@ -124,7 +141,9 @@ pub(crate) fn page(entry: &TableFile) -> String {
     let file = entry.path.to_text();
     let mut details = vec![("source", table.source.as_str()), ("file", &file)];
     details.extend(table.question.as_deref().map(|question| ("question", question)));
-    details.extend(table.note.as_deref().map(|note| ("note", note)));
+    let (parameters, note) = (table.describe_parameters(), table.describe_note());
+    details.extend(parameters.as_deref().map(|parameters| ("parameters", parameters)));
+    details.extend(note.as_deref().map(|note| ("note", note)));
     append_rows(&mut text, 2, &details);
     if let Some(comparison) = &table.comparison {
         text.push_str("\nMechanisms\n");

@@ -1,9 +1,8 @@
 //! Runs the jobs of a table on all cores. The results do not depend on the number of threads.
 
 use super::seeds::PoolSimulator;
-use crate::built_in::library;
 use crate::loading::Parser;
-use crate::loading::table_plan::LoadedTable;
+use crate::loading::table_plan::{LoadedTable, scenario_path};
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
@@ -55,7 +54,7 @@ pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) ->
 
 fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, CliError> {
     let scenario = search.scenario;
-    let path = library::join(&table.folder, &scenario.path);
+    let path = scenario_path(&table.folder, &scenario.path);
     let texts = SourceTexts::read(&path)?;
     let load = |setting: &[Override]| {
         let override_folder = &|path: &str| if scenario.sets_path(path) { &*table.folder } else { Path::new("") };
@@ -82,8 +81,9 @@ pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter
     }
 }
 
-/// Adds to a figure of the rows whose names contain `name_filter` what is amiss with their values.
+/// Adds to a figure of the rows whose names contain `name_filter` their parameters, and what is amiss with their values.
 pub(crate) fn with_caveats(mut chart: Chart, table: &TableReport, name_filter: &str) -> Chart {
+    chart.note.extend(table.setting.sentence().map(|sentence| format!(" {sentence}")));
     chart.add_caveats(table.caveats(name_filter));
     chart
 }

@@ -27,11 +27,13 @@ pub(crate) struct ListRow {
     pub(crate) keyword: String,
     /// If a list that is not filtered begins with such rows, a terminal shows only those.
     pub(crate) is_leading: bool,
+    /// The heading above this row and its neighbours with the same group.
+    pub(crate) group: Option<String>,
 }
 
 impl ListRow {
     pub(crate) fn new(name: impl Into<String>, description: impl Into<String>) -> ListRow {
-        ListRow { name: name.into(), description: description.into(), keyword: String::new(), is_leading: false }
+        ListRow { name: name.into(), description: description.into(), keyword: String::new(), is_leading: false, group: None }
     }
 
     fn contains_all(&self, words: &[String]) -> bool {
@@ -63,8 +65,13 @@ impl ListRequest<'_> {
 
     fn text(&self, rows: &[ListRow], footer: &str) -> String {
         let mut text = String::new();
-        append_rows(&mut text, 0, &rows.iter().map(|row| (&row.name, &row.description)).collect::<Vec<_>>());
-        text += &format!("\n{footer}");
+        for rows in rows.chunk_by(|one, other| one.group == other.group) {
+            text.extend(rows[0].group.iter().map(|group| format!("{}\n", one_line(group))));
+            let indent = if rows[0].group.is_some() { 2 } else { 0 };
+            append_rows(&mut text, indent, &rows.iter().map(|row| (&row.name, &row.description)).collect::<Vec<_>>());
+            text.push('\n');
+        }
+        text += footer;
         match Screen::of_stdout() {
             Some(screen) if !self.is_whole && screen.height_of(&text) > screen.height => self.one_screen(rows, footer, screen),
             _ => text,

@@ -1,11 +1,13 @@
 //! Tests the claims of a comparison, such as "consensus takes n² messages", against its measured cells. A claim consists of
 //! assertions: one per claimed value, or one per pair of adjacent mechanisms in a claimed order.
 
+use super::evidence::UNTESTED;
 use super::grid::format_cell;
 use super::plan::CellIndex;
-use super::report::Cells;
+use super::report::{Cells, RankedCell};
 use super::{Claim, ClaimTest, Comparison};
 use crate::table::parse::UnparsedValue;
+use crate::table::plan::Margin;
 use crate::table::{Cell, CellVerdict};
 
 /// The evidence lists at most this many values. For more, it gives a count and up to [`EXAMPLES_MAX`] counterexamples.
@@ -27,7 +29,7 @@ pub enum ClaimOutcome {
     /// At least half of the claim's assertions hold, but not all.
     PartlyRight,
     Wrong,
-    /// A cell that the claim is about has no value.
+    /// A cell that the claim is about has no value, or contradicts its closed form.
     Untested,
 }
 
@@ -59,9 +61,14 @@ impl Comparison {
     pub(super) fn judge_claims(&self, cells: &mut Cells) -> Vec<ClaimVerdict> {
         let judge = |(index, claim): (usize, &Claim)| {
             let claim_cells = self.cells_of_claim(claim);
-            if let Some(missing) = claim_cells.iter().find(|cell| cells[*cell].rank.is_none() && cells[*cell].cell.word.is_none())
+            if let Some((cell, reason)) = claim_cells.iter().find_map(|cell| Some((*cell, self.lack_of_evidence(*cell, cells)?)))
             {
-                let evidence = format!("{} has no value.", self.label(claim, *missing));
+                let evidence = format!("{} {reason}.", self.label(claim, cell));
+                return ClaimVerdict { statement: claim.statement.clone(), outcome: ClaimOutcome::Untested, evidence };
+            }
+            let is_about_money = claim_cells.iter().any(|(_, column)| self.quantities[*column].kind.is_money());
+            if self.has_other_prices && is_about_money && matches!(claim.test, ClaimTest::Values { .. }) {
+                let evidence = "Its figures are for the table's own prices and volume.".to_string();
                 return ClaimVerdict { statement: claim.statement.clone(), outcome: ClaimOutcome::Untested, evidence };
             }
             let assertions: Vec<Assertion> = match &claim.test {
@@ -77,6 +84,22 @@ impl Comparison {
             summarise(claim, &self.evidence_heading(claim), &assertions)
         };
         self.claims.iter().enumerate().map(judge).collect()
+    }
+
+    /// Says why a cell supports no claim, if it does not.
+    fn lack_of_evidence(&self, index: CellIndex, cells: &Cells) -> Option<String> {
+        let (RankedCell { cell, rank }, kind) = (&cells[&index], self.quantities[index.1].kind);
+        let is_contradicted =
+            |(measured, closed_form): &(f64, f64)| !Margin::Absolute(0.0).accepts(*measured, *closed_form, None);
+        match cell.measured.zip(cell.closed_form).filter(is_contradicted) {
+            Some((_, closed_form)) => {
+                let expected = format_cell(&Cell { measured: Some(closed_form), ..Cell::default() }, kind);
+                Some(format!("measures {}, but its closed form gives {expected}", format_cell(cell, kind)))
+            }
+            None if cell.word.as_deref() == Some(UNTESTED) => Some("is untested".to_string()),
+            None if rank.is_none() && cell.word.is_none() => Some("has no value".to_string()),
+            None => None,
+        }
     }
 
     /// Compares a cell with its claimed value. Numbers may differ by the factor `within`; text must match exactly.
@@ -97,7 +120,7 @@ impl Comparison {
             }
             None => (measured == expected.text().trim(), expected.text().trim().to_string()),
         };
-        let correction = if holds { String::new() } else { format!(" (claimed: {claimed})") };
+        let correction = if measured == claimed { String::new() } else { format!(" (claimed: {claimed})") };
         Assertion { holds, evidence: format!("{} = {measured}{correction}", self.label(&self.claims[claim], index)) }
     }
 

@@ -4,7 +4,7 @@
 //! difference between the ledgers of two truncated runs is the traffic of the period between their ends. The cost of the change
 //! is the traffic in a window after the change, minus the traffic in an idle window before it.
 
-use super::probe::WINDOW_MS;
+use super::probe::{CHANGE_GAP_MS, WINDOW_MS, scaled};
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
 use crate::table::counted::{CountedMessages, MeasuredPart};
 use crate::why::bill::{BillSubject, ConvergenceStart};
@@ -12,7 +12,7 @@ use quorate_engine::OpId;
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::{OperationStatus, Outcome};
-use quorate_engine::time::{MILLISECOND, Nanos, Time, seconds};
+use quorate_engine::time::{Nanos, Time, format_duration, seconds};
 use quorate_run::measure::RunRow;
 use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
 use quorate_scenario::plan::Plan;
@@ -85,7 +85,9 @@ pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<RunRo
     Ok(RunRow { metrics: metrics.into_iter().map(|(name, value)| (name, Some(value))).collect(), ..report.row() })
 }
 
-const WINDOW: Nanos = WINDOW_MS as Nanos * MILLISECOND;
+fn last_operation(outcome: &Outcome) -> OpId {
+    OpId(outcome.operations.len() as u32 - 1)
+}
 
 /// The measured operation of a run, and the traffic around it.
 struct Change {
@@ -105,27 +107,36 @@ impl Change {
             return Ok(None);
         };
         let (invoked, completed) = change.invoked().zip(change.completed()).expect("a successful operation has both times");
-        // The first change is only a warm-up. If it is also the last operation, it was never answered.
-        let is_second_change = invoked.0 > plan.duration / 2;
-        if !is_second_change || completed.since(invoked) >= WINDOW {
+        let window = scaled(plan, WINDOW_MS);
+        // The first change is only a warm-up. The second one follows it after another gap, unless the run has ended by then.
+        let is_second_change = invoked.0 >= 2 * scaled(plan, CHANGE_GAP_MS);
+        if !is_second_change || completed.since(invoked) >= window {
             return Ok(None);
         }
         let traffic_until =
             |duration: Nanos| simulate(&Plan { duration, ..plan.clone() }, seed).map(|run| Traffic::of(&run.ledger));
         let start = invoked.0 - 1;
         let before = traffic_until(start)?;
-        let idle = before.minus(&traffic_until(start - WINDOW)?);
-        let added = traffic_until(start + WINDOW)?.minus(&before).minus(&idle);
+        let idle = before.minus(&traffic_until(start - window)?);
+        let added = traffic_until(start + window)?.minus(&before).minus(&idle);
         let convergence = &outcome.convergence;
         let converged_at =
             convergence.since.filter(|since| convergence.replicated && !convergence.updates.is_empty() && *since >= invoked);
         // In a periodic mechanism a change adds no messages, so charge it for all rounds until every replica has it.
         let cost = match (mechanism.is_periodic, converged_at) {
-            (false, _) => Some((added.clone(), Time(start + WINDOW))),
+            (false, _) => Some((added.clone(), Time(start + window))),
             (true, Some(since)) => Some((traffic_until(since.0)?.minus(&before), since)),
             (true, None) => None,
         };
-        Ok(Some(Change { invoked, completed, delays: change.delays, converged_at, idle, added, cost }))
+        Ok(Some(Change {
+            invoked,
+            completed,
+            delays: outcome.delays_of(last_operation(outcome)),
+            converged_at,
+            idle,
+            added,
+            cost,
+        }))
     }
 }
 
@@ -135,16 +146,17 @@ fn measure(plan: &Plan, seed: u64, mechanism: &Mechanism, outcome: &Outcome) -> 
     else {
         return Ok(Vec::new());
     };
+    let window = scaled(plan, WINDOW_MS);
     let update = outcome.convergence.updates.last().filter(|_| outcome.convergence.replicated);
     let mut metrics = vec![
         (QuantityKind::MessageDelays.name(), f64::from(delays)),
         (QuantityKind::Latency.name(), seconds(completed.since(invoked))),
-        (QuantityKind::IdleMessages.name(), idle.messages() / seconds(WINDOW)),
+        (QuantityKind::IdleMessages.name(), idle.messages() / seconds(window)),
     ];
     metrics.extend(converged_at.map(|since| (QuantityKind::ConvergenceTime.name(), seconds(since.since(invoked)))));
     metrics.extend(update.map(|update| (QuantityKind::Copies.name(), f64::from(update.holders))));
     metrics.extend(ADDED_BYTES.into_iter().zip(added.bytes_by_class()));
-    metrics.extend(IDLE_BYTES_PER_SECOND.into_iter().zip(idle.bytes_by_class().map(|bytes| bytes / seconds(WINDOW))));
+    metrics.extend(IDLE_BYTES_PER_SECOND.into_iter().zip(idle.bytes_by_class().map(|bytes| bytes / seconds(window))));
     metrics.push((QuantityKind::ForcedWrites.name(), added.forced_writes as f64));
 
     let Some((cost, _)) = cost else { return Ok(metrics) };
@@ -162,7 +174,7 @@ pub(super) fn measured_part(
 ) -> Result<Option<MeasuredPart>, RunFailure> {
     let outcome = simulate(plan, seed)?;
     let Some(change) = Change::of(plan, seed, mechanism, &outcome)? else { return Ok(None) };
-    let operation = OpId(outcome.operations.len() as u32 - 1);
+    let operation = last_operation(&outcome);
     let counted = |traffic: &Traffic, period| {
         let kinds = traffic.flows.chunk_by(|one, other| one.kind == other.kind).map(|flows| {
             (flows[0].kind, flows.iter().map(|flow| flow.messages).sum(), flows.iter().map(|flow| flow.bytes).sum())
@@ -183,6 +195,45 @@ pub(super) fn measured_part(
         QuantityKind::Latency | QuantityKind::MessageDelays => Some(MeasuredPart::Path(BillSubject::operation(operation))),
         QuantityKind::ConvergenceTime => {
             change.converged_at.map(|_| MeasuredPart::Path(BillSubject::convergence(ConvergenceStart::Invocation)))
+        }
+        _ => None,
+    })
+}
+
+/// A measure that has the value of `quantity` in the run with this seed, for a reader who runs the scenario.
+pub(super) fn measure_of_run(
+    plan: &Plan,
+    seed: u64,
+    mechanism: &Mechanism,
+    quantity: QuantityKind,
+) -> Result<Option<String>, RunFailure> {
+    let outcome = simulate(plan, seed)?;
+    let Some(change) = Change::of(plan, seed, mechanism, &outcome)? else { return Ok(None) };
+    let (start, window) = (change.invoked.0, scaled(plan, WINDOW_MS));
+    let during = |from: Nanos, until: Nanos| format!("during = {}..{}", format_duration(from), format_duration(until));
+    let (before, after, since) = (during(start - window, start), during(start, start + window), during(start, plan.duration));
+    let traffic = |function: &str, (cost, until): (Traffic, Time)| {
+        let mut kinds: Vec<&str> = cost.flows.iter().filter(|flow| flow.bytes > 0).map(|flow| flow.kind).collect();
+        kinds.dedup();
+        let kinds = kinds.join(" or ");
+        match mechanism.is_periodic {
+            true => format!("{function}({})", during(start, until.0 + 1)),
+            false if kinds.is_empty() => format!("{function}({after}) - {function}({before})"),
+            false => format!("{function}(kind = {kinds}, {after}) - {function}(kind = {kinds}, {before})"),
+        }
+    };
+    Ok(match quantity {
+        QuantityKind::Messages => change.cost.map(|cost| traffic("messages", cost)),
+        QuantityKind::Bytes => change.cost.map(|cost| traffic("bytes", cost)),
+        QuantityKind::ForcedWrites => Some(format!("max(forced_writes({after}) - forced_writes({before}), 0)")),
+        QuantityKind::IdleMessages => Some(format!("messages({before}) / {}", format_duration(window))),
+        QuantityKind::Latency => Some(format!("latency(operations({since}))")),
+        QuantityKind::ConvergenceTime => Some(format!("spread({since}, since = request)")),
+        QuantityKind::MessageDelays => {
+            // No measure selects the delays of one operation, so this takes those of the others out of the mean.
+            let answered = outcome.operations.iter().zip(0..).filter(|(operation, _)| operation.completed().is_some());
+            let delays: Vec<u32> = answered.map(|(_, index)| outcome.delays_of(OpId(index)).into()).collect();
+            Some(format!("{} * op.delays - {}", delays.len(), delays.iter().sum::<u32>() - u32::from(change.delays)))
         }
         _ => None,
     })

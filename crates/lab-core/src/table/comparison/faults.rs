@@ -1,7 +1,8 @@
 //! Runs the fault experiments ("probes") of a comparison: a crash, a partition or a *liar* (a byzantine node). Measures whether
 //! clients can still read and write, and finds the strongest *guarantee* (a named set of checks) that the run satisfies.
 
-use super::probe::{Cluster, OBSERVED_MS, Probe};
+use super::evidence::{EVIDENCE, is_evidence};
+use super::probe::{Cluster, OBSERVED_MS, Probe, scaled};
 use super::quantity::ClientGroup;
 use super::{Guarantee, QuantityKind};
 use quorate_check::Verdict;
@@ -9,12 +10,12 @@ use quorate_check::budget::Budget;
 use quorate_check::checks::find_check;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_engine::workload::Access;
 use quorate_harness::registry::{ClientOperation, Protocol};
 use quorate_run::measure::RunRow;
 use quorate_run::run::sides::{Reachability, Sides};
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use quorate_scenario::expect::RunResults;
 use quorate_scenario::plan::Plan;
 
 /// The levels of availability, from best to worst: all operations succeed, some succeed, all are refused, or none succeeds and
@@ -33,6 +34,11 @@ impl Guarantee {
     pub(super) fn is_tested_with_liar(&self, protocol: &Protocol) -> bool {
         let has_check = |name: &str| protocol.checks.iter().any(|check| check.name == name);
         self.needs_liar && self.applies_to(protocol) && self.check_names().all(has_check)
+    }
+
+    /// Whether a check looks only at what the clients saw. The other checks look at the replicas, and say when they saw nothing.
+    pub(super) fn rests_on_history(&self) -> bool {
+        self.check_names().any(|name| find_check(name).is_some())
     }
 
     fn applies_to(&self, protocol: &Protocol) -> bool {
@@ -92,13 +98,14 @@ pub(super) fn run(
     }
     let weakest_violated = all_check_names(guarantees).iter().rposition(|name| verdicts.get(name) == Some(&Some(false)));
     metrics.push((QuantityKind::ViolatedCheck.name(), weakest_violated.map(|index| index as f64)));
+    metrics.push((EVIDENCE, Some(is_evidence(&report, probe).into())));
     Ok(RunRow { metrics, ..report.row() })
 }
 
 /// Rates the availability that clients saw during [`OBSERVED_MS`]. `includes_home` selects the clients by their home (nearest)
 /// replica. Returns an index into [`AVAILABILITY_LEVELS`], or `None` if those clients began no operation in that period.
 fn availability_level(report: &RunReport<'_>, access: Access, includes_home: &dyn Fn(u32) -> bool) -> Option<usize> {
-    let observed = Nanos::from(OBSERVED_MS.start) * MILLISECOND..Nanos::from(OBSERVED_MS.end) * MILLISECOND;
+    let observed = scaled(&report.plan, OBSERVED_MS.start)..scaled(&report.plan, OBSERVED_MS.end);
     let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {
         let is_from_client = !matches!(planned.ask, ClientOperation::Administer(_));
         is_from_client && planned.ask.access() == access && includes_home(planned.to.0) && observed.contains(&planned.at.0)
@@ -125,6 +132,10 @@ pub(super) fn combine_availability(levels: &[usize]) -> Option<usize> {
 /// Whether the named check held, or `None` if it is undecided. Prefers the verdict of the protocol's own check. A protocol skips
 /// properties that it does not promise, so this falls back to the generic history checker.
 fn check_holds(report: &RunReport<'_>, name: &str) -> Option<bool> {
+    // The clients may not have read the write again, but a store that loses it is not linearizable.
+    if name == "linearizable" && report.row().metric("updates.lost").is_some_and(|lost| lost > 0.0) {
+        return Some(false);
+    }
     let decide = |verdict: &Verdict| match verdict {
         Verdict::Ok => Some(true),
         Verdict::Violation(_) => Some(false),

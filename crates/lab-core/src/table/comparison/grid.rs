@@ -2,7 +2,7 @@
 
 use super::report::Cells;
 use super::{Comparison, QuantityKind};
-use crate::table::Cell;
+use crate::table::{Cell, CellVerdict};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_count, format_value};
 
@@ -33,8 +33,9 @@ impl Comparison {
                 is_numeric,
                 cells: rows.iter().map(|&row| text(row, &cells[&(row, index)].cell)).collect(),
             };
-            let mut columns =
-                vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| format_cell(cell, quantity.kind))];
+            let mut columns = vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| {
+                format_with_interval(cell, quantity.kind)
+            })];
             columns[0].quantity = Some(index);
             if quantity.shows_closed_form {
                 let formula = |row| self.formula((row, index)).map(|formula| formula.text().replace(['*', ' '], ""));
@@ -53,8 +54,18 @@ impl Comparison {
     }
 }
 
+/// A mean over seeds gets the half-width of its 95 % interval.
+fn format_with_interval(cell: &Cell, kind: QuantityKind) -> String {
+    let reach = cell.interval.map(|interval| (interval.high - interval.low) / 2.0).filter(|reach| reach.is_finite());
+    let reach = reach.map(|reach| Cell { measured: format!("{reach:.1e}").parse().ok(), ..Cell::default() });
+    format_cell(cell, kind) + &reach.map_or_else(String::new, |reach| format!(" ±{}", format_cell(&reach, kind)))
+}
+
 /// Returns a cell's text, or its number rounded to three significant digits. Counts and sizes keep their whole integer part.
 pub(super) fn format_cell(cell: &Cell, kind: QuantityKind) -> String {
+    if cell.verdict == Some(CellVerdict::Skipped) {
+        return CellVerdict::Skipped.name().to_string();
+    }
     let Some((value, unit)) = cell.measured.zip(kind.unit()) else { return cell.word.clone().unwrap_or_else(|| "-".to_string()) };
     if kind.is_money() {
         return format_dollars(value);

@@ -26,6 +26,6 @@ impl ComparisonReport {
 
     pub(in crate::table) fn latex_notes(&self, report: &TableReport) -> Vec<String> {
         let claims = self.claims.iter().map(|claim| format!("Common claim ({}): {}", claim.outcome.name(), claim_text(claim)));
-        claims.chain(notes(report)).chain(self.nodes.map(|nodes| format!("n = {nodes}."))).collect()
+        claims.chain(notes(report)).collect()
     }
 }

@@ -6,7 +6,9 @@
 //! networks and guarantees, or imports them from another comparison.
 
 mod claims;
+mod columns;
 mod cost;
+mod evidence;
 mod faults;
 mod grid;
 mod latex;
@@ -18,6 +20,7 @@ mod quantity;
 mod report;
 
 pub use claims::{ClaimOutcome, ClaimVerdict};
+pub(crate) use columns::replica_count;
 pub use prices::Prices;
 pub(crate) use prices::{TRAFFIC_CLASSES, Tier};
 pub(crate) use probe::{NODES_MAX, NODES_MIN, Probe};
@@ -26,6 +29,7 @@ pub(crate) use report::NOT_DOMINATED;
 pub use report::{ComparisonReport, QuantityReport};
 
 use super::RunSettings;
+use super::parameters::Point;
 use crate::table::parse::UnparsedValue;
 use quorate_engine::collections::ChunkMap;
 use quorate_scenario::suggest::did_you_mean;
@@ -39,14 +43,19 @@ pub struct Comparison {
     pub(crate) from: Option<UnparsedValue>,
     /// The names of the mechanisms that the report shows.
     pub(crate) rows: Vec<UnparsedValue>,
+    /// The `[[quantities]]` as written. Each stands for one of `quantities` at each point of the parameters.
+    pub(crate) declared: Vec<QuantityColumn>,
     pub(crate) quantities: Vec<QuantityColumn>,
+    /// These name the declared quantities, and `claims` name the columns.
+    pub(crate) declared_claims: Vec<Claim>,
     pub(crate) claims: Vec<Claim>,
     pub(crate) mechanisms: Vec<Mechanism>,
     /// The first network is the default.
     pub(crate) networks: Vec<Network>,
     /// Ordered from strongest to weakest.
     pub(crate) guarantees: Vec<Guarantee>,
-    pub(crate) nodes: u32,
+    /// Whether a flag has replaced the prices or the volume.
+    pub(crate) has_other_prices: bool,
     /// The volume that the price columns assume.
     pub(crate) changes_per_month: u64,
     pub(crate) price_file: Option<UnparsedValue>,
@@ -103,6 +112,8 @@ pub(crate) struct Guarantee {
 #[derive(Clone, Debug)]
 pub(crate) struct QuantityColumn {
     pub(crate) name: String,
+    /// The parameters that the column follows.
+    pub(crate) point: Point,
     pub(crate) kind: QuantityKind,
     /// The heading of a block of columns that begins with this one.
     pub(crate) section: Option<String>,

@@ -2,12 +2,13 @@
 //! Also evaluates the closed forms (predicted values) and the claimed values for those scenarios.
 
 use super::probe::{Cluster, Probe};
-use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, QuantityKind, cost, faults, find_declared};
+use super::{ClaimTest, Comparison, QuantityColumn, QuantityKind, cost, faults, find_declared};
 use crate::table::counted::MeasuredPart;
+use crate::table::parameters::{NODES, Point, count_as_value, flag_problem};
 use crate::table::parse::UnparsedValue;
 use crate::table::plan::PlannedScenario;
-use crate::table::scenarios::CellRuns;
-use crate::table::{Job, RunSettings, ScenarioChange, Table, TableScenario, closed_form};
+use crate::table::scenarios::{CellRuns, ScenarioList};
+use crate::table::{Job, RunSettings, ScenarioChange, Table, closed_form};
 use quorate_check::checks::find_check;
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::registry::Registry;
@@ -16,7 +17,7 @@ use quorate_run::run::RunFailure;
 use quorate_scenario::expect::{dimension_of, in_unit};
 use quorate_scenario::plan::{Plan, PlanScope};
 use quorate_scenario::suggest::did_you_mean;
-use quorate_scenario::text::{Origin, Override, Problem};
+use quorate_scenario::text::{Override, Problem};
 use quorate_scenario::units::quoted;
 
 /// `(mechanism index, column index)`.
@@ -28,6 +29,8 @@ pub(crate) struct PlannedRuns {
     pub(super) probes: Vec<PlannedProbe>,
     /// The runs of each cell. Includes mechanisms that a claim mentions but the report does not show as rows.
     pub(super) cells: ChunkMap<CellIndex, Vec<CellRuns>>,
+    /// The cells whose mechanism cannot take the parameters, each with the reason.
+    pub(super) skipped: ChunkMap<CellIndex, String>,
     pub(super) closed_forms: ChunkMap<CellIndex, f64>,
     /// The claimed numbers, by `(claim index, cell)`.
     pub(super) claimed: ChunkMap<(usize, CellIndex), f64>,
@@ -40,19 +43,31 @@ pub(super) struct PlannedProbe {
     cluster: Cluster,
 }
 
-impl Comparison {
-    /// The `--set` key that names a price file. The caller reads the file.
-    pub const PRICES_KEY: &str = "prices";
+impl PlannedRuns {
+    /// Gives each scenario its new index, or skips its cells for the given reason.
+    pub(in crate::table) fn renumber(&mut self, new_indices: &[Result<usize, String>]) {
+        for (cell, runs) in self.cells.iter_mut() {
+            let renumbered = runs.iter().map(|runs| Ok(CellRuns { scenario: new_indices[runs.scenario].clone()?, ..*runs }));
+            *runs = renumbered.collect::<Result<_, String>>().unwrap_or_else(|reason| {
+                self.skipped.insert(*cell, reason);
+                Vec::new()
+            });
+        }
+        let mut is_kept = new_indices.iter().map(Result::is_ok);
+        self.probes.retain(|_| is_kept.next() == Some(true));
+    }
+}
 
+impl Comparison {
     /// Lists the scenarios of all cells.
-    pub(in crate::table) fn scenarios(
+    pub(in crate::table) fn add_scenarios(
         &mut self,
         table: &Table,
         registry: &Registry,
-        flags: &[Override],
+        list: &mut ScenarioList<'_>,
         seeds: Option<u32>,
-    ) -> Result<Vec<TableScenario>, Box<Problem>> {
-        let flags = self.apply_comparison_flags(flags)?;
+    ) -> Result<(), Box<Problem>> {
+        let flags: Vec<&Override> = table.flags.iter().filter(|flag| !Comparison::is_own_flag(flag)).collect();
         self.validate_check_names(registry)?;
         let index_of = |name: &UnparsedValue| self.mechanism_index(name).map_err(|message| name.problem(message));
         let mut cells = Vec::new();
@@ -67,22 +82,24 @@ impl Comparison {
             }
         }
         let is_in_table = |protocol: &str| cells.iter().any(|(mechanism, _)| self.mechanisms[*mechanism].protocol == protocol);
-        if let Some(flag) = flags.iter().find(|flag| protocol_of(flag).is_some_and(|protocol| !is_in_table(protocol))) {
-            return Err(flag_problem(
-                flag,
-                "no mechanism in this table uses that protocol; write protocol.NAME.OPTION".to_string(),
-            ));
+        let mut all_flags = flags.iter().copied().chain(self.quantities.iter().flat_map(|column| &column.point.overrides));
+        if let Some(flag) = all_flags.find(|flag| protocol_of(flag).is_some_and(|protocol| !is_in_table(protocol))) {
+            return Err(flag_problem(flag, "no mechanism in this table uses that protocol; write protocol.NAME.OPTION"));
         }
-        let (mut scenarios, mut planned) = (Vec::new(), PlannedRuns::default());
+        let mut planned = PlannedRuns::default();
         for cell in cells {
+            let (protocol, point) = (&self.mechanisms[cell.0].protocol, &self.quantities[cell.1].point);
+            let applies = |flag: &&Override| protocol_of(flag).is_none_or(|name| name == protocol);
+            let flags: Vec<Override> = flags.iter().copied().chain(&point.overrides).filter(applies).cloned().collect();
             let mut cell_runs = Vec::new();
             for (probe, layers) in self.probes_of(cell, registry)? {
-                let protocol = &self.mechanisms[cell.0].protocol;
-                let applies = |flag: &&Override| protocol_of(flag).is_none_or(|name| name == protocol);
-                let flags: Vec<Override> = flags.iter().filter(applies).cloned().collect();
-                let layers: Vec<&RunSettings> = std::iter::once(&table.settings).chain(&layers).collect();
-                let runs = table.add_runs(&mut scenarios, &layers, &flags, seeds).expect("every network has a scenario");
+                // The probe sets the size, because a mechanism may have its own.
+                let runs = table.add_runs(list, &layers.each_ref(), &point.without(NODES), &flags, seeds);
+                let runs = runs.expect("every network has a scenario");
                 if runs.scenario == planned.probes.len() {
+                    let scenario = &mut list.scenarios[runs.scenario];
+                    scenario.setting.parameters.insert(0, (NODES.to_string(), count_as_value(probe.cluster.replica_count())));
+                    scenario.has_other_parameters |= table.parameters.get(NODES).is_some_and(|nodes| nodes.flag.is_some());
                     planned.probes.push(probe);
                 }
                 cell_runs.push(runs);
@@ -90,32 +107,7 @@ impl Comparison {
             planned.cells.insert(cell, cell_runs);
         }
         self.planned = planned;
-        Ok(scenarios)
-    }
-
-    /// Applies the `--set` flags that configure the comparison itself, and returns the rest, which apply to its scenarios.
-    fn apply_comparison_flags(&mut self, flags: &[Override]) -> Result<Vec<Override>, Box<Problem>> {
-        let mut scenario_flags = Vec::new();
-        for flag in flags {
-            let parse_integer = |min: u64, max: u64| {
-                let parsed = flag.value.trim().replace('_', "").parse().ok().filter(|value| (min..=max).contains(value));
-                parsed.ok_or_else(|| flag_problem(flag, format!("write a whole number from {min} to {max}")))
-            };
-            match flag.key.trim() {
-                "nodes" | "n" | "parameters.n" if self.quantities.iter().all(|column| column.nodes.is_some()) => {
-                    return Err(flag_problem(flag, "every column of this table sets its own number of nodes".to_string()));
-                }
-                "nodes" | "n" | "parameters.n" => self.nodes = parse_integer(NODES_MIN.into(), NODES_MAX.into())? as u32,
-                "changes" | Comparison::PRICES_KEY if self.price_files().is_empty() => {
-                    return Err(flag_problem(flag, "no column of this table shows dollars".to_string()));
-                }
-                "changes" => self.changes_per_month = parse_integer(1, 1_000_000_000_000_000)?,
-                "protocol" => return Err(flag_problem(flag, "each row of this table sets its own protocol".to_string())),
-                Comparison::PRICES_KEY => {}
-                _ => scenario_flags.push(flag.clone()),
-            }
-        }
-        Ok(scenario_flags)
+        Ok(())
     }
 
     fn validate_check_names(&self, registry: &Registry) -> Result<(), Box<Problem>> {
@@ -143,7 +135,7 @@ impl Comparison {
         if matches!(column.kind, QuantityKind::Guarantee | QuantityKind::ViolatedCheck) && self.guarantees.is_empty() {
             return Err(column.location.problem("no guarantees are declared; add [[guarantees]], or from = \"guarantees\""));
         }
-        let cluster = Cluster::new(mechanism, column.nodes.unwrap_or(self.nodes));
+        let cluster = Cluster::new(mechanism, column.size());
         let is_needed = |probe: &&Probe| match probe {
             Probe::Byzantine => {
                 cluster.can_outvote_liar() && self.guarantees.iter().any(|guarantee| guarantee.is_tested_with_liar(protocol))
@@ -169,7 +161,7 @@ impl Comparison {
         Ok(column.kind.probes().iter().filter(is_needed).map(with_settings).collect())
     }
 
-    fn network_index(&self, column: &QuantityColumn) -> Result<usize, Box<Problem>> {
+    pub(super) fn network_index(&self, column: &QuantityColumn) -> Result<usize, Box<Problem>> {
         let names: Vec<&str> = self.networks.iter().map(|network| network.name.as_str()).collect();
         match &column.network {
             Some(name) => find_declared("network", name.text().trim(), names).map_err(|message| name.problem(message)),
@@ -182,13 +174,14 @@ impl Comparison {
 
     /// Evaluates the closed forms and the claimed numbers, each for the scenario of its cell.
     pub(in crate::table) fn evaluate(&mut self, table: &Table, scenarios: &[PlannedScenario]) -> Result<(), Box<Problem>> {
-        let evaluate = |formula: &UnparsedValue, cell: CellIndex| -> Result<Option<f64>, Box<Problem>> {
+        let evaluate = |formula: &UnparsedValue, cell: CellIndex, point: &Point| -> Result<Option<f64>, Box<Problem>> {
             let column = &self.quantities[cell.1];
             let (Some(unit), Some(runs)) = (column.kind.unit(), self.planned.cells[&cell].first()) else { return Ok(None) };
             let problem =
                 |reason: &str| formula.problem(format!("{} for {}: {reason}", quoted(formula.text()), quoted(&column.name)));
             let scope = PlanScope::of(&scenarios[runs.scenario].plan);
-            let value = closed_form::evaluate(formula.text(), table, &scope.scope()).map_err(|error| problem(&error.message))?;
+            let value =
+                closed_form::evaluate(formula.text(), table, point, &scope.scope()).map_err(|error| problem(&error.message))?;
             let (found, expected) = (value.dimension, dimension_of(unit));
             if found != expected {
                 return Err(problem(&format!("the value is {}, but must be {}", found.describe(), expected.describe())));
@@ -198,13 +191,18 @@ impl Comparison {
         let (mut closed_forms, mut claimed) = (ChunkMap::new(), ChunkMap::new());
         for &cell in self.planned.cells.keys() {
             if let Some(formula) = self.formula(cell) {
-                closed_forms.extend(evaluate(formula, cell)?.map(|value| (cell, value)));
+                closed_forms.extend(evaluate(formula, cell, &Point::default())?.map(|value| (cell, value)));
             }
         }
         for (index, claim) in self.claims.iter().enumerate() {
             let ClaimTest::Values { values, .. } = &claim.test else { continue };
             for (cell, value) in self.cells_of_claim(claim).into_iter().zip(values.iter().flatten()) {
-                claimed.extend(evaluate(value, cell)?.map(|value| ((index, cell), value)));
+                // In a claim, `nodes` is the size of the column, even if the mechanism has fewer replicas.
+                let point = Point {
+                    values: vec![(NODES.to_string(), count_as_value(self.quantities[cell.1].size()))],
+                    ..Point::default()
+                };
+                claimed.extend(evaluate(value, cell, &point)?.map(|value| ((index, cell), value)));
             }
         }
         (self.planned.closed_forms, self.planned.claimed) = (closed_forms, claimed);
@@ -236,6 +234,11 @@ impl Comparison {
         cost::measured_part(plan, job.seed, &self.mechanisms[mechanism], self.quantities[column].kind)
     }
 
+    pub(in crate::table) fn measure_of_run(&self, plan: &Plan, job: Job, column: usize) -> Result<Option<String>, RunFailure> {
+        let PlannedProbe { probe: Probe::Cost, mechanism, .. } = self.planned.probes[job.scenario] else { return Ok(None) };
+        cost::measure_of_run(plan, job.seed, &self.mechanisms[mechanism], self.quantities[column].kind)
+    }
+
     /// The probes of a cell of the report, each with its runs.
     pub(in crate::table) fn experiments(&self, row: usize, column: usize) -> Vec<(Probe, CellRuns)> {
         let mechanism = self.mechanism_index(&self.rows[row]).expect("planning validates the rows");
@@ -251,8 +254,4 @@ impl Comparison {
 /// Returns `NAME` if the flag sets a key under `protocol.NAME`.
 fn protocol_of(flag: &Override) -> Option<&str> {
     flag.key.trim().strip_prefix("protocol.")?.split('.').next()
-}
-
-fn flag_problem(flag: &Override, message: String) -> Box<Problem> {
-    Box::new(Problem { origin: Origin::Flag(format!("{}={}", flag.key, flag.value)), ..*Problem::without_position(message) })
 }

@@ -16,6 +16,7 @@ const GAP: &str = "  ";
 impl ComparisonReport {
     pub(in crate::table) fn to_text(&self, report: &TableReport) -> String {
         let mut text = paragraph(&format!("{}: ", report.name), report.question.as_ref().unwrap_or(&report.summary));
+        text.extend(report.setting.describe().map(|setting| paragraph("Parameters: ", &setting)));
         text += &self.matrix_text(report);
         if !self.claims.is_empty() {
             text += "\nCommon claims\n";
@@ -27,7 +28,7 @@ impl ComparisonReport {
         text.push('\n');
         text.extend(report.answer().iter().map(|answer| paragraph("Answer: ", answer) + "\n"));
         text.extend(notes(report).iter().map(|note| paragraph("", note)));
-        text + &paragraph("", &self.describe_runs(report))
+        text + &paragraph("", &describe_runs(report))
     }
 
     /// Formats the blocks of columns, each preceded by an empty line. Columns that exceed the line width continue below.
@@ -39,13 +40,14 @@ impl ComparisonReport {
             text.push('\n');
             text.extend(block.heading.iter().map(|heading| paragraph("", heading)));
             let mut columns = vec![&names];
-            for column in &block.columns {
-                let used_width: usize = columns.iter().map(|column| GAP.len() + column_width(column)).sum();
-                if columns.len() > 1 && used_width + GAP.len() + column_width(column) > WIDTH {
+            // A closed form or a claim stays beside its measured values.
+            for group in block.columns.chunk_by(|_, next| next.quantity.is_none()) {
+                let width: usize = columns.iter().copied().chain(group).map(|column| GAP.len() + column_width(column)).sum();
+                if columns.len() > 1 && width > WIDTH {
                     text += &(format_columns(&columns) + "\n");
                     columns.truncate(1);
                 }
-                columns.push(column);
+                columns.extend(group);
             }
             text += &format_columns(&columns);
         }
@@ -60,6 +62,7 @@ impl ComparisonReport {
 
     pub(in crate::table) fn to_markdown(&self, report: &TableReport) -> String {
         let mut text = format!("**{}**: {}\n", report.name, markdown(report.question.as_ref().unwrap_or(&report.summary)));
+        text.extend(report.setting.sentence().map(|sentence| format!("\n{}\n", markdown(&sentence))));
         for block in &self.blocks {
             text.extend(block.heading.iter().map(|heading| format!("\n{}\n", markdown(heading))));
             let numeric = block.columns.iter().zip(1..).filter(|(column, _)| column.is_numeric).map(|(_, index)| index);
@@ -74,7 +77,7 @@ impl ComparisonReport {
         for claim in &self.claims {
             text += &format!("- Common claim, **{}**: {}\n", claim.outcome.name(), markdown(&claim_text(claim)));
         }
-        for note in report.answer().into_iter().chain(notes(report)).chain([self.describe_runs(report)]) {
+        for note in report.answer().into_iter().chain(notes(report)).chain([describe_runs(report)]) {
             text += &format!("- {}\n", markdown(&note.split_whitespace().collect::<Vec<_>>().join(" ")));
         }
         text
@@ -115,7 +118,7 @@ impl ComparisonReport {
                 escape_markup(&claim_text(claim))
             );
         }
-        for note in notes(report).into_iter().chain([self.describe_runs(report)]) {
+        for note in notes(report).into_iter().chain([describe_runs(report)]) {
             text += &format!("<li>{}</li>\n", escape_markup(&note));
         }
         text + "</ul>\n"
@@ -125,6 +128,7 @@ impl ComparisonReport {
         let claim = |ClaimVerdict { statement, outcome, evidence }: &ClaimVerdict| json!({ "says": statement, "verdict": outcome.name(), "evidence": evidence, "basis": Basis::CommonClaim.name() });
         document["nodes"] = json!(self.nodes);
         document["shows"] = self.quantities.iter().map(|QuantityReport { kind, .. }| kind.name()).collect();
+        document["guarantees"] = json!(self.guarantees);
         document["claims"] = self.claims.iter().map(claim).collect();
         for (row_index, row) in report.rows.iter().enumerate() {
             for (column, cell) in row.cells.iter().enumerate() {
@@ -132,14 +136,12 @@ impl ComparisonReport {
             }
         }
     }
+}
 
-    fn describe_runs(&self, report: &TableReport) -> String {
-        let runs = count_with_noun(report.runs, "run");
-        match self.nodes {
-            Some(nodes) => format!("{runs}, n = {nodes}. Change n with --set nodes=N; draw it with --plot FILE."),
-            None => format!("{runs}. Draw it with --plot FILE."),
-        }
-    }
+fn describe_runs(report: &TableReport) -> String {
+    let has_intervals = report.rows.iter().flat_map(|row| &row.cells).any(|cell| cell.interval.is_some());
+    let legend = if has_intervals { "; ± gives the 95 % interval of a mean over seeds" } else { "" };
+    format!("{}{legend}.", count_with_noun(report.runs, "run"))
 }
 
 pub(super) fn claim_text(claim: &ClaimVerdict) -> String {

@@ -1,8 +1,11 @@
 //! Defines the *probes*: the experiments that a comparison runs on every mechanism (a protocol with options). A probe is a set of
 //! overrides for a base scenario, so `quorate run` can reproduce it. A *change* is one client operation that modifies the state.
+//! Every time of a probe is multiplied by the scenario's `timer-scale`, so that a slow network gets the same experiment.
 
 use super::{Mechanism, Network};
+use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_harness::registry::Protocol;
+use quorate_scenario::plan::Plan;
 use std::ops::Range;
 
 /// A partition needs a minority and a majority.
@@ -22,12 +25,12 @@ pub(crate) enum Probe {
 }
 
 /// The time before and between the two changes. Long enough for the first election, even across continents.
-const CHANGE_GAP_MS: u32 = 9_000;
+pub(super) const CHANGE_GAP_MS: u32 = 9_000;
 /// The length of the windows whose traffic is compared. A multiple of common heartbeat intervals, so heartbeats cancel exactly.
 pub(super) const WINDOW_MS: u32 = 3_000;
 
 const CLIENTS_START_MS: u32 = 2_000;
-const FAULT_MS: Range<u32> = 3_400..10_900;
+pub(super) const FAULT_MS: Range<u32> = 3_400..10_900;
 /// Only operations that begin in this period count for availability. It starts late enough for a failover to finish.
 pub(super) const OBSERVED_MS: Range<u32> = 6_400..10_400;
 const TIMEOUT_MS: u32 = 450;
@@ -40,6 +43,16 @@ const WRITE_ROUNDS: u32 = 6;
 const STAGGER_MS: u32 = 90;
 /// Leaves the replicas time to converge after the last operation.
 const FAULT_RUN_MS: u32 = 20_000;
+
+/// One of the times above in the runs of `plan`.
+pub(super) fn scaled(plan: &Plan, time_ms: u32) -> Nanos {
+    Nanos::from(time_ms) * MILLISECOND * Nanos::from(plan.timer_scale)
+}
+
+/// One of the times above as the value of a key.
+fn scaled_toml(time_ms: u32) -> String {
+    format!("\"{time_ms}ms * timer-scale\"")
+}
 
 /// The roles of the nodes in a run.
 #[derive(Clone, Debug)]
@@ -55,7 +68,7 @@ impl Cluster {
         Cluster { replicas: mechanism.nodes_before..end, node_count: end + mechanism.nodes_after }
     }
 
-    fn replica_count(&self) -> u32 {
+    pub(super) fn replica_count(&self) -> u32 {
         self.replicas.end - self.replicas.start
     }
 
@@ -114,7 +127,7 @@ impl Probe {
         let mut overrides = vec![
             ("parameters.n", cluster.replica_count().to_string()),
             ("nodes", format!("\"n + {}\"", cluster.node_count - cluster.replica_count())),
-            ("duration", format!("\"{duration_ms}ms\"")),
+            ("duration", scaled_toml(duration_ms)),
             ("expect", "{}".to_string()),
             ("workload", workload),
             ("regions", regions(network, cluster)),
@@ -127,7 +140,7 @@ impl Probe {
     }
 
     fn fault(self, protocol: &Protocol, cluster: &Cluster) -> Option<String> {
-        let period = format!("at = \"{}ms\", for = \"{}ms\"", FAULT_MS.start, FAULT_MS.end - FAULT_MS.start);
+        let period = format!("at = {}, for = {}", scaled_toml(FAULT_MS.start), scaled_toml(FAULT_MS.end - FAULT_MS.start));
         match self {
             Probe::Cost => None,
             Probe::Crash if protocol.facts.iter().any(|fact| fact.leads) => Some(format!("{period}, crash = \"leader\"")),
@@ -158,9 +171,10 @@ fn two_changes_workload(mechanism: &Mechanism, cluster: &Cluster) -> String {
         return format!("{{ {} = [{entry}] }}", mechanism.operation);
     }
     // A sticky client remembers the leader from its first change, so that the second change needs no redirect.
+    let think = scaled_toml(CHANGE_GAP_MS);
     let keys = if mechanism.is_write_once { 1_000_000 } else { 1 };
     format!(
-        "{{ clients = [{{ homes = {home}, think = \"{CHANGE_GAP_MS}ms\", operations = 2, ask = \"sticky\", keys = {keys}, \
+        "{{ clients = [{{ homes = {home}, think = {think}, operations = 2, ask = \"sticky\", keys = {keys}, \
          mix = {{ updates = 1 }} }}] }}"
     )
 }
@@ -178,7 +192,7 @@ fn fault_workload(mechanism: &Mechanism, cluster: &Cluster) -> String {
             let entry = |round: u32| {
                 let at_ms = CLIENTS_START_MS + turn * STAGGER_MS + round * ROUND_MS + step * ROUND_MS / 3;
                 let first_key = 1 + 2 * round.min(write_rounds - 1);
-                let all_fields = format!("{}, timeout = \"{TIMEOUT_MS}ms\"", fields(first_key));
+                let all_fields = format!("{}, timeout = {}", fields(first_key), scaled_toml(TIMEOUT_MS));
                 workload_entry(home, at_ms, &all_fields, repetitions, ROUND_MS)
             };
             (0..entry_count).map(entry).collect()
@@ -204,6 +218,6 @@ fn change_fields(mechanism: &Mechanism, cluster: &Cluster, key: u32) -> String {
 }
 
 fn workload_entry(home: u32, at_ms: u32, fields: &str, count: u32, every_ms: u32) -> String {
-    let repetition = if count > 1 { format!(", count = {count}, every = \"{every_ms}ms\"") } else { String::new() };
-    format!("{{ at = \"{at_ms}ms\", from = {home}, {fields}{repetition} }}")
+    let repetition = if count > 1 { format!(", count = {count}, every = {}", scaled_toml(every_ms)) } else { String::new() };
+    format!("{{ at = {}, from = {home}, {fields}{repetition} }}", scaled_toml(at_ms))
 }

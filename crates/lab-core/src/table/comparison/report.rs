@@ -3,16 +3,19 @@
 
 use super::claims::ClaimVerdict;
 use super::cost::{ADDED_BYTES, CHANGE_BYTES, IDLE_BYTES_PER_SECOND};
+use super::evidence::{EVIDENCE, UNTESTED};
 use super::faults::{AVAILABILITY_LEVELS, GUARANTEE_WITHOUT_LIAR, all_check_names, combine_availability};
 use super::grid::{Block, format_cell};
 use super::plan::CellIndex;
 use super::probe::Probe;
-use super::{Comparison, QuantityColumn, QuantityKind};
+use super::{Comparison, QuantityColumn, QuantityKind, replica_count};
+use crate::table::parameters::NODES;
 use crate::table::plan::Margin;
-use crate::table::report::provenance_cell;
+use crate::table::report::{provenance_cell, skipped_cell};
 use crate::table::{Basis, Cell, CellVerdict, RowReport, TablePlan, TableReport};
 use quorate_engine::collections::ChunkMap;
 use quorate_run::measure::RunRow;
+use quorate_scenario::arithmetic::NameResolver;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::statistics::{Interval, Moments, Support, mean};
@@ -25,7 +28,7 @@ const TIE_FACTOR: f64 = 1.05;
 /// The parts of a table's report that only comparisons have.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ComparisonReport {
-    /// The number of replicas; `None` if every column sets its own.
+    /// The number of replicas; `None` if it is varied, or every column sets its own.
     pub nodes: Option<u32>,
     pub quantities: Vec<QuantityReport>,
     pub claims: Vec<ClaimVerdict>,
@@ -83,7 +86,7 @@ impl Comparison {
         report.columns = self.quantities.iter().map(|column| column.name.clone()).collect();
         report.rows = rows.iter().map(row_report).collect();
         report.comparison = Some(ComparisonReport {
-            nodes: self.quantities.iter().any(|column| column.nodes.is_none()).then_some(self.nodes),
+            nodes: self.common_nodes(),
             quantities,
             claims,
             guarantees: self.guarantees.iter().map(|guarantee| guarantee.name.clone()).collect(),
@@ -92,9 +95,20 @@ impl Comparison {
         });
     }
 
+    fn common_nodes(&self) -> Option<u32> {
+        let mut sizes = self.quantities.iter().filter_map(|column| column.point.value(NODES));
+        let first = sizes.next()?;
+        replica_count(first).filter(|_| sizes.all(|size| size == first))
+    }
+
     fn measure(&self, index: CellIndex, plan: &TablePlan, runs_by_scenario: &[&[RunRow]]) -> RankedCell {
         let column = &self.quantities[index.1];
+        if let Some(reason) = self.planned.skipped.get(&index) {
+            return RankedCell { cell: skipped_cell(reason), rank: None };
+        }
         let mut cell = Cell::default();
+        let is_evidence = |run: &&RunRow| run.metric(EVIDENCE) == Some(1.0);
+        let mut has_evidence = true;
         let (mut runs, mut liar_runs): (Vec<&RunRow>, Vec<&RunRow>) = (Vec::new(), Vec::new());
         for cell_runs in &self.planned.cells[&index] {
             let results = &runs_by_scenario[cell_runs.scenario][..cell_runs.seeds as usize];
@@ -102,9 +116,12 @@ impl Comparison {
             cell.provenance = cell.provenance.or(probe_cell.provenance);
             if self.planned.probes[cell_runs.scenario].probe == Probe::Byzantine {
                 // A violation that a liar causes only rules out the guarantee. It is not reported as a bug in the protocol.
-                liar_runs.extend(results);
+                if results.iter().any(|run| is_evidence(&run)) {
+                    liar_runs.extend(results);
+                }
                 continue;
             }
+            has_evidence &= results.iter().any(|run| is_evidence(&run));
             runs.extend(results);
             cell.notes.extend(probe_cell.notes);
             cell.failed_checks.extend(probe_cell.failed_checks);
@@ -120,12 +137,18 @@ impl Comparison {
             }
             QuantityKind::Guarantee => {
                 let index = self.combine_guarantees(&runs, &liar_runs);
-                (Some(index), Some(self.guarantees.get(index).map_or("none", |guarantee| &guarantee.name)))
+                match self.guarantees.get(index) {
+                    Some(guarantee) if !has_evidence && guarantee.rests_on_history() => (None, Some(UNTESTED)),
+                    guarantee => (Some(index), Some(guarantee.map_or("none", |guarantee| &guarantee.name))),
+                }
             }
             QuantityKind::ViolatedCheck if !runs.is_empty() => {
                 let weakest = indices_in(&runs).into_iter().max();
-                let word = weakest.map_or("nothing", |index| all_check_names(&self.guarantees)[index]);
-                (Some(weakest.map_or(0, |index| index + 1)), Some(word))
+                match weakest {
+                    Some(index) => (Some(index + 1), Some(all_check_names(&self.guarantees)[index])),
+                    None if has_evidence => (Some(0), Some("nothing")),
+                    None => (None, Some(UNTESTED)),
+                }
             }
             QuantityKind::ViolatedCheck | QuantityKind::DominatedBy => (None, None),
             _ => {
@@ -133,6 +156,9 @@ impl Comparison {
                 return RankedCell { rank: cell.measured, cell };
             }
         };
+        if word == Some(UNTESTED) {
+            cell.notes.push("too few operations were answered for these runs to refute a guarantee".to_string());
+        }
         RankedCell { cell: Cell { word: word.map(str::to_string), ..cell }, rank: rank.map(|rank| rank as f64) }
     }
 

@@ -4,6 +4,8 @@
 
 use super::references::require_known_name;
 use super::{UnparsedValue, non_empty_text, parse_column, parse_entries, parse_run_settings, parse_scenario_change};
+use crate::table::comparison::replica_count;
+use crate::table::parameters::{NODES, Parameter, Parameters, Point, count_as_value};
 use crate::table::{
     Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES, QuantityColumn, QuantityKind,
     ScenarioChange,
@@ -24,7 +26,9 @@ const TOLERANCE_DEFAULT: f64 = 1.25;
 const OPERATIONS: &[(&str, &str)] =
     &[("updates", "updates"), ("transactions", "transactions"), ("edits", "edits"), ("moves", "moves")];
 
-pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems) -> Comparison {
+/// Adds `nodes` to the parameters, unless the file declares it there.
+pub(super) fn parse_comparison(root: &SpannedValue<'_>, parameters: &mut Parameters, problems: &mut Problems) -> Comparison {
+    problems.record(add_nodes(root, parameters));
     let mechanisms = parse_entries(root, "mechanisms", problems, parse_mechanism);
     let rows = problems.optional(root, "compare", parse_names);
     if rows.is_none() && root.get("mechanisms").is_none() && root.get("compare").is_none() {
@@ -42,19 +46,41 @@ pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems)
         true => parse_entries(root, "claims", problems, |value, problems| problems.record(parse_claim(value, &column_names))),
         false => Vec::new(),
     };
-    Comparison {
+    let mut comparison = Comparison {
         from: problems.optional(root, "from", UnparsedValue::from_text),
         rows: rows.unwrap_or_else(|| mechanisms.iter().map(|mechanism| mechanism.name.clone()).collect()),
-        claims,
+        claims: Vec::new(),
+        declared_claims: claims,
         mechanisms,
         networks: parse_entries(root, "networks", problems, parse_network),
         guarantees: parse_entries(root, "guarantees", problems, |value, problems| problems.record(parse_guarantee(value))),
-        quantities,
-        nodes: problems.optional(root, "nodes", |nodes| nodes.integer(NODES_MIN..=NODES_MAX)).unwrap_or(NODES_DEFAULT),
+        quantities: quantities.clone(),
+        declared: quantities,
+        has_other_prices: false,
         changes_per_month: problems.optional(root, "changes", |changes| changes.integer(1..=u64::MAX)).unwrap_or(CHANGES_DEFAULT),
         price_file: problems.optional(root, "prices", UnparsedValue::from_text),
         prices: Default::default(),
         planned: Default::default(),
+    };
+    // Only valid criteria and claims name declared quantities.
+    if problems.list.is_empty() {
+        comparison.expand(parameters);
+    }
+    comparison
+}
+
+fn add_nodes(root: &SpannedValue<'_>, parameters: &mut Parameters) -> ParseResult<()> {
+    match (parameters.get(NODES), root.get(NODES)) {
+        (Some(_), Some(key)) => Err(key.problem("[parameters] already has nodes; remove this key")),
+        (Some(declared), None) if declared.values.iter().any(|nodes| replica_count(*nodes).is_none()) => {
+            Err(root.problem_at("parameters", format!("nodes is out of range; write from {NODES_MIN} to {NODES_MAX}")))
+        }
+        (Some(_), None) => Ok(()),
+        (None, key) => {
+            let nodes = key.map_or(Ok(NODES_DEFAULT), |key| key.integer(NODES_MIN..=NODES_MAX))?;
+            parameters.list.insert(0, Parameter::declared(NODES, vec![count_as_value(nodes)], false));
+            Ok(())
+        }
     }
 }
 
@@ -153,6 +179,7 @@ fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> O
     let column = column?;
     Some(QuantityColumn {
         name: column.name,
+        point: Point::default(),
         kind,
         section: problems.optional(value, "section", non_empty_text),
         network: problems.optional(value, "network", UnparsedValue::from_text),

@@ -3,17 +3,21 @@
 //! cell, so it stays an `UnparsedValue` until the scenarios have been parsed.
 
 mod comparison;
+mod parameters;
 mod prices;
 mod references;
 
 pub(crate) use prices::parse_price_file;
 
 use crate::search::{self, Goal, Method};
+use crate::table::columns::{self, ENTRIES_MAX, PerColumn};
+use crate::table::parameters::{Parameter, Point};
 use crate::table::{
     Basis, Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
     ScenarioChange, SourceKind, Table, Tolerance,
 };
 use comparison::parse_comparison;
+use parameters::parse_parameters;
 use quorate_engine::collections::ChunkSet;
 use quorate_scenario::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
 use quorate_scenario::text::error::{Errors, ParseResult, Problem, Problems};
@@ -75,6 +79,11 @@ impl UnparsedValue {
         problem
     }
 
+    /// Whether a string within the value has `name` as a word.
+    pub(crate) fn mentions(&self, name: &str) -> bool {
+        self.node.mentions(name)
+    }
+
     fn with_value<T>(&self, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
         with_empty_context(&self.node, |value| visit(&SpannedValue { path: self.path.clone(), ..value.clone() }))
     }
@@ -125,7 +134,15 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     let note = problems.optional(root, "note", SpannedValue::text).map(str::to_string);
     let settings = parse_run_settings(root, problems);
     let names = root.get("where").map_or_else(Vec::new, |section| parse_named_expressions(&section, problems));
-    let columns = parse_entries(root, "columns", problems, parse_column);
+    let mut parameters = parse_parameters(root, problems);
+    let mut declared_columns = parse_entries(root, "columns", problems, parse_column);
+    if root.get("rows").is_some() && root.get("columns").is_none() {
+        match parameters.list.iter().any(Parameter::is_in_headings) {
+            true => declared_columns.push(column_of(String::new(), RunSettings::default(), None)),
+            false => problems.add(root.problem_at("rows", "there are no columns; add [[columns]], or a list under [parameters]")),
+        }
+    }
+    let columns = columns::expand(&declared_columns, &parameters);
     let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, &columns, basis, problems));
     let bugs = parse_entries(root, "bugs", problems, parse_bug);
     let question = problems.optional(root, "question", non_empty_text);
@@ -133,7 +150,7 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         rows: rows.iter().map(|row| &*row.name).chain(bugs.iter().map(|bug| &*bug.name)).collect(),
         columns: columns.iter().map(|column| &*column.name).collect(),
     };
-    let comparison = is_comparison(root.node).then(|| parse_comparison(root, problems));
+    let comparison = is_comparison(root.node).then(|| parse_comparison(root, &mut parameters, problems));
     if let Some(comparison) = &comparison {
         cell_names =
             CellNames { rows: comparison.row_names().collect(), columns: comparison.columns().map(|(name, _)| name).collect() };
@@ -153,6 +170,7 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         file: file.to_string(),
         name: name?,
         summary: summary?,
+        topic: problems.optional(root, "topic", non_empty_text),
         question,
         answer,
         source: source?,
@@ -162,6 +180,10 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         quick,
         seeds_max: u32::MAX,
         definitions: names,
+        parameters,
+        flags: Vec::new(),
+        declared_columns,
+        headings_in_file: columns.iter().map(|column| column.name.clone()).collect(),
         columns,
         rows,
         bugs,
@@ -183,9 +205,6 @@ fn parse_table_basis(root: &SpannedValue<'_>, problems: &mut Problems) -> Basis 
     });
     problems.optional(root, "basis", |basis| basis.choice(Basis::DECLARED)).or(older).unwrap_or(Basis::Claim)
 }
-
-/// Maximum number of columns, and of rows.
-const ENTRIES_MAX: usize = 1_000;
 
 /// Parses the list under `key`, such as `rows`. The entries must have unique names.
 pub(super) fn parse_entries<T>(
@@ -226,7 +245,12 @@ pub(super) fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) ->
     }));
     let settings = parse_run_settings(value, problems);
     let method = problems.optional(value, "method", |method| method.choice(Method::ALL));
-    Some(Column { name: name?, settings, method })
+    Some(column_of(name?, settings, method))
+}
+
+/// A column as the file declares it, before the parameters multiply it.
+fn column_of(name: String, settings: RunSettings, method: Option<Method>) -> Column {
+    Column { name, point: Point::default(), declaration: 0, position_in_file: None, settings, method }
 }
 
 fn parse_row(value: &SpannedValue<'_>, columns: &[Column], table_basis: Basis, problems: &mut Problems) -> Option<Row> {
@@ -255,7 +279,8 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], table_basis: Basis, p
     });
     Some(Row {
         name: name?,
-        measures: measures.into_iter().collect::<Option<_>>()?,
+        measures: Some(measures).filter(|measures| measures.values().next().is_some())?,
+        condition: problems.optional(value, "if", UnparsedValue::from_text),
         claimed,
         closed_forms: closed,
         tolerance,
@@ -307,22 +332,22 @@ fn parse_bug(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Bug> {
 }
 
 /// Parses a key of a row: a list with one value per column, or one value for all columns.
-fn parse_per_column<T: Clone>(
+fn parse_per_column<T>(
     row: &SpannedValue<'_>,
     key: &str,
     column_count: usize,
     problems: &mut Problems,
     parse: impl Fn(&SpannedValue<'_>) -> ParseResult<Option<T>>,
-) -> Vec<Option<T>> {
-    let Some(value) = row.get(key) else { return vec![None; column_count] };
-    let Some(list) = value.list() else { return vec![problems.record(parse(&value)).flatten(); column_count] };
+) -> PerColumn<T> {
+    let Some(value) = row.get(key) else { return PerColumn::All(None) };
+    let Some(list) = value.list() else { return PerColumn::All(problems.record(parse(&value)).flatten()) };
     if list.len() != column_count {
         let for_none = if key == "measure" { "" } else { ", using \"\" for none" };
         let message = format!("found {} values for {column_count} columns; write one per column{for_none}", list.len());
         problems.add(value.problem(message));
-        return vec![None; column_count];
+        return PerColumn::All(None);
     }
-    list.iter().map(|value| problems.record(parse(value)).flatten()).collect()
+    PerColumn::Each(list.iter().map(|value| problems.record(parse(value)).flatten()).collect())
 }
 
 /// Keeps a claimed value short enough to leave room for the other columns on an 80-character line.
@@ -334,14 +359,18 @@ fn parse_claimed_value(value: &SpannedValue<'_>) -> ParseResult<Option<ClaimedVa
         if text.trim().is_empty() {
             return Ok(None);
         }
+        // A unit follows a digit or a slash, and a name does not.
+        let starts_name = |word: &str| word.starts_with(|first: char| first.is_ascii_alphabetic());
+        if parse_quantity(value).is_err() && text.split([' ', '(', '*', '+', '-', '^']).any(starts_name) {
+            return Ok(Some(ClaimedValue { quantity: None, location: UnparsedValue::from_value(value) }));
+        }
         if text.chars().count() > CLAIMED_LENGTH_MAX {
             return Err(
                 value.problem(format!("the value has {} characters; write at most {CLAIMED_LENGTH_MAX}", text.chars().count()))
             );
         }
     }
-    let (quantity, location) = (parse_quantity(value)?, UnparsedValue::from_value(value));
-    Ok(Some(ClaimedValue { quantity, shown: location.describe(), location }))
+    Ok(Some(ClaimedValue { quantity: Some(parse_quantity(value)?), location: UnparsedValue::from_value(value) }))
 }
 
 /// Parses a number, or a string with a unit.

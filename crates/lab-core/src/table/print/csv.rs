@@ -1,7 +1,7 @@
 //! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
-use crate::table::{Cell, TableReport};
+use crate::table::{Cell, CellSetting, TableReport};
 use quorate_run::measure::Estimate;
 use quorate_run::report::grid::{Grid, finite_cell};
 use quorate_scenario::metrics::unit_name;
@@ -12,7 +12,7 @@ const HEADER: &str =
 impl TableReport {
     /// RFC 4180, but with `\n` as line ending.
     pub fn to_csv(&self) -> String {
-        let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats"]));
+        let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats"]).chain(CellSetting::CSV_FIELDS));
         for row in &self.to_data().rows {
             for (column, cell) in self.named_cells(row) {
                 let names = [&*self.name, &row.name, column].map(String::from);
@@ -20,7 +20,10 @@ impl TableReport {
                 let estimate = cell.estimate.as_ref();
                 let gaps = estimate.map(Estimate::csv_fields).unwrap_or_default();
                 let caveats = estimate.map(|estimate| estimate.notes().join("; ")).unwrap_or_default();
-                grid.add_row(names.into_iter().chain(cell_fields(cell)).chain([basis]).chain(gaps).chain([caveats]));
+                let setting = cell.provenance.as_ref().map(|runs| runs.setting.csv_fields()).unwrap_or_default();
+                grid.add_row(
+                    names.into_iter().chain(cell_fields(cell)).chain([basis]).chain(gaps).chain([caveats]).chain(setting),
+                );
             }
         }
         grid.to_csv()

@@ -7,10 +7,12 @@ use quorate_run::report::html::escape_markup;
 impl TableReport {
     /// In a comparison, `link` gives the id of the element to which the cell of a row and a column leads.
     pub fn to_html(&self, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
+        let mut text: String =
+            self.setting.sentence().iter().map(|sentence| format!("<p>{}</p>\n", escape_markup(sentence))).collect();
         if let Some(comparison) = &self.comparison {
-            return comparison.to_html(self, link);
+            return text + &comparison.to_html(self, link);
         }
-        let mut text = format!(
+        text += &format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\
              <th>measured</th><th>95 % interval</th><th>verdict</th></tr></thead>\n",
             self.claimed_heading()

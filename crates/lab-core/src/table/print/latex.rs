@@ -14,6 +14,7 @@ impl TableReport {
             None if self.is_museum => (vec![self.bugs_tabular()], self.note.iter().cloned().collect()),
             None => ([self.cells_tabular()].into_iter().chain(self.growth_tabular()).collect(), self.grouped_notes()),
         };
+        notes.extend(self.setting.sentence());
         notes.push(format!("{}. Source: {}", count_with_noun(self.runs, "run"), self.source));
         Document { name: self.name.clone(), caption: self.summary.clone(), tabulars, notes }.to_latex()
     }

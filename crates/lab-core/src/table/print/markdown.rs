@@ -13,6 +13,7 @@ impl TableReport {
         }
         let mut text =
             format!("**{}**: {}\n\nSource: {}\n\n", self.name, escape::markdown(&self.summary), escape::markdown(&self.source));
+        text.extend(self.setting.sentence().map(|sentence| escape::markdown(&sentence) + "\n\n"));
         if self.is_museum {
             return text + &self.bugs_grid().to_markdown();
         }

@@ -30,6 +30,10 @@ impl CellText {
         estimate.value_text(|value| unit.format_value(value)) + &estimate.suffix()
     }
 
+    pub(super) fn of_value(value: f64, unit: Unit) -> String {
+        DisplayUnit::of(&Cell { measured: Some(value), unit: Some(unit), ..Cell::default() }).format_value(value)
+    }
+
     fn of(cell: &Cell) -> CellText {
         let unit = DisplayUnit::of(cell);
         let format = |value: Option<f64>| value.map(|value| unit.format_value(value)).unwrap_or_default();

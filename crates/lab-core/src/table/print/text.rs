@@ -15,6 +15,7 @@ impl TableReport {
         }
         let mut text = paragraph(&format!("{}: ", self.name), &self.summary);
         text += &paragraph("Source: ", &self.source);
+        text.extend(self.setting.describe().map(|setting| paragraph("Parameters: ", &setting)));
         text += &self.note.as_ref().map_or_else(String::new, |note| paragraph("Note: ", note));
         if self.is_museum {
             return format!("{text}\n{}", self.bugs_grid().to_text_after(""));
@@ -66,6 +67,7 @@ impl TableReport {
             (CellVerdict::Differs, "differ"),
             (CellVerdict::Undecided, "undecided"),
             (CellVerdict::NotBuilt, "not built"),
+            (CellVerdict::Skipped, "skipped"),
         ];
         let counts = verdicts.into_iter().map(|(verdict, word)| (self.count(verdict), word)).filter(|(count, _)| *count > 0);
         let verdicts: Vec<String> = counts.map(|(count, word)| format!("{count} {word}")).collect();

@@ -1,6 +1,6 @@
 //! The keys of comparisons: table files whose rows are mechanisms (protocols with options) and whose columns are quantities.
 
-use super::table::{ANSWER, QUESTION, QUICK};
+use super::table::{ANSWER, PARAMETERS, QUESTION, QUICK, TOPIC};
 use super::{Key, ValueShape, key, types};
 
 /// The top level of a comparison.
@@ -10,7 +10,7 @@ pub const COMPARISON: &[Key] = &[
     key("summary", types::TEXT, "What the table compares, in one sentence.").required(),
     key("source", types::TEXT, "Source of the claims, such as a paper.").required(),
     key("note", types::TEXT, "Note for readers of the table. Each line is a paragraph."),
-    QUESTION, ANSWER, QUICK, SET,
+    TOPIC, QUESTION, ANSWER, PARAMETERS, QUICK, SET,
     key("seeds", types::INTEGER, "Number of seeds for each experiment. Default: 1."),
     key("from", types::TEXT, "Name or path of another comparison from which to import mechanisms, networks, guarantees and prices."),
     key("compare", types::MECHANISM_NAMES, "Mechanisms to compare, one per row. Default: all that this file declares."),
@@ -24,7 +24,7 @@ pub const COMPARISON: &[Key] = &[
 ];
 
 const QUANTITY: &[Key] = &[
-    key("name", types::TEXT, "Column heading, at most 40 characters.").required(),
+    key("name", types::TEXT, "Column heading, at most 40 characters. {nodes} stands for the value of that parameter.").required(),
     key("shows", types::TEXT, "What the cells measure, such as \"messages\", \"time\", \"minority-writes\" or \"guarantee\".").required(),
     key("section", types::TEXT, "Starts a new block of columns with this heading."),
     key("network", types::TEXT, "Name of the network to run on."),

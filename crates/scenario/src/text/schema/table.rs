@@ -11,9 +11,9 @@ pub const TABLE: &[Key] = &[
     key("basis", types::BASIS, "Where the rows' claimed values come from. Without it, reports call each a claim."),
     key("claimed", types::SOURCE_LABEL, "Older form of `basis`. Default: \"claimed\"."),
     key("note", types::TEXT, "Note for readers of the table, such as a convention it follows."),
-    QUESTION, ANSWER, SCENARIO, SEEDS, SET, QUICK,
+    TOPIC, QUESTION, ANSWER, PARAMETERS, SCENARIO, SEEDS, SET, QUICK,
     key("where", types::table("[where]"), "Named expressions for use in `closed`: NAME = \"expression\".").with_shape(ValueShape::Names),
-    key("columns", types::table("[[columns]]"), "The cases to compare.").required().tables(COLUMN),
+    key("columns", types::table("[[columns]]"), "The cases to compare. Default: one column for each value of a list under [parameters].").tables(COLUMN),
     key("rows", types::table("[[rows]]"), "The quantities to measure.").required().tables(ROW),
 ];
 
@@ -40,7 +40,7 @@ pub const BUG: &[Key] = &[
 ];
 
 /// An entry of `[[columns]]`.
-pub const COLUMN: &[Key] = &[key("name", types::TEXT, "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET,
+pub const COLUMN: &[Key] = &[key("name", types::TEXT, "Column heading, at most 40 characters. {nodes} stands for the value of that parameter.").required(), SCENARIO, SEEDS, SET,
     key("method", types::SEARCH_METHOD,
         "Method for the rows with `search`. Default: that of quorate search."),
 ];
@@ -52,10 +52,11 @@ pub const ROW: &[Key] = &[
         "A metric, a statistic over the seeds such as \"p99(op.latency)\", an expression over metrics, or \"rate(EXPECTATION)\".")
     .required(),
     key("claimed", types::VALUE_PER_COLUMN,
-        "Value to compare with, in the unit of the measure, or \"\" for none."),
+        "Value to compare with, in the unit of the measure, a formula as in `closed`, or \"\" for none."),
     key("basis", types::BASIS, "Where `claimed` or `growth` comes from. Default: the table's basis."),
     key("closed", types::TEXT_PER_COLUMN,
         "Closed-form value as a formula in nodes, options, parameters and [where], or \"\" for none."),
+    key("if", types::TEXT, "Condition on the parameters, such as \"n > f\", without which `claimed` and `closed` do not apply."),
     key("tolerance", types::VALUE_PER_COLUMN,
         "Accepted difference: \"exact\", \"3%\" of the claimed value, an amount such as \"10ms\" or 0.2, or \"3 sigma\" of the mean. Default: \"exact\"."),
     key("growth", types::TEXT,
@@ -71,6 +72,10 @@ pub const ROW: &[Key] = &[
     SCENARIO, SEEDS, SET,
 ];
 
+pub(super) const TOPIC: Key = key("topic", types::TEXT, "The subject of a cost table. Lists show the tables with a topic first.");
+pub(super) const PARAMETERS: Key = key("parameters", types::table("[parameters]"),
+    "The values that --set and --vary replace, such as nodes and latency. A list gives a column for each of its values.")
+.with_shape(ValueShape::Names);
 pub(super) const QUESTION: Key = key("question", types::TEXT, "The question that the table answers.");
 pub(super) const ANSWER: Key = key("answer", types::TEXT, "Short answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
 pub(super) const QUICK: Key = key("quick", types::table("{ seeds = 5 }"), "Reduced settings that --quick uses.").table(&[

@@ -8,7 +8,7 @@ use crate::built_in::library;
 use crate::built_in::version::with_commit;
 use crate::flags::AdviseFlags;
 use crate::loading::Loader;
-use crate::loading::table_plan::plan_table;
+use crate::loading::table_plan::{TableChanges, plan_table};
 use crate::running::table::run_plan;
 use crate::terminal::{CliError, SourceTexts, Status, append_rows, append_wrapped, print_as};
 use questions::{Network, Requirements};
@@ -61,7 +61,11 @@ pub(crate) fn advise(loader: &Loader, flags: &AdviseFlags) -> Result<Status, Cli
     let texts = SourceTexts::generated("advice", comparison_file(&requirements));
     let table = table::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let seeds = (requirements.nodes > FAULT_NODES_MAX).then_some(1);
-    let report = run_plan(&plan_table(loader, &path, table, &texts, &[], seeds)?, flags.threads, "runs")?;
+    let report = run_plan(
+        &plan_table(loader, &path, table, &texts, TableChanges { seeds, ..TableChanges::default() })?,
+        flags.threads,
+        "runs",
+    )?;
     let comparison = report.comparison.as_ref().expect("the generated table is a comparison");
     let assessments: Vec<Assessment<'_>> =
         (0..report.rows.len()).map(|row| assess(&requirements, &report, comparison, row)).collect();
@@ -96,7 +100,7 @@ fn comparison_file(requirements: &Requirements) -> String {
     let network = match requirements.network {
         Network::Named(name) => format!("network = \"{name}\""),
         Network::Latency(nanos) => {
-            format!("set = {{ \"network.latency\" = \"{nanos}ns\", \"parameters.wait\" = \"750ms\" }}")
+            format!("set = {{ \"parameters.latency\" = \"{nanos}ns\" }}")
         }
     };
     let (nodes, fault_nodes) = (requirements.nodes, requirements.nodes.min(FAULT_NODES_MAX));

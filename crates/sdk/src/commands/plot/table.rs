@@ -3,7 +3,7 @@
 use super::{Drawn, NAMED_BOUND, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
-use crate::loading::table_plan::load_plan;
+use crate::loading::table_plan::{TableChanges, load_plan};
 use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
@@ -13,14 +13,14 @@ use std::path::Path;
 
 /// Runs a table and draws its claims or costs.
 pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<Drawn, CliError> {
-    let rejected = ["--seed", "--vary", "--x", "--by", "--at", "--fit", NAMED_BOUND];
+    let rejected = ["--seed", "--x", "--by", "--at", "--fit", NAMED_BOUND];
     reject_flags(flags, "this is a table, which defines its own parameters", &rejected)?;
     let name_filter = match &flags.y[..] {
         [] => "",
         [text] => text,
         _ => return Err(CliError::Input("--y: a table takes one text, which the names of its rows must contain".to_string())),
     };
-    let plan = load_plan(loader, path, &flags.set, flags.seeds)?;
+    let plan = load_plan(loader, path, TableChanges { set: &flags.set, vary: &flags.vary, seeds: flags.seeds, is_quick: false })?;
     let table = run_plan(&plan, flags.threads, "runs")?;
     let draw = |report: &TableReport| match flags.kind {
         None => default_figure(&plan, report, name_filter),

@@ -4,7 +4,7 @@ use crate::built_in::library::file_argument;
 use crate::flags::ReportFlags;
 use crate::loading::Loader;
 use crate::loading::subject::reject_flags;
-use crate::loading::table_plan::load_plan;
+use crate::loading::table_plan::{TableChanges, load_plan};
 use crate::running::cell::CellRun;
 use crate::running::page::{TracedRun, figures_html, render_page};
 use crate::running::table::{default_figure, run_plan, with_caveats};
@@ -19,7 +19,7 @@ use std::path::Path;
 pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<String, CliError> {
     let seed_flag = [("--seed", flags.seed.is_some())];
     reject_flags(&flags.input, "this is a table, whose scenarios set their own seeds", &seed_flag)?;
-    let plan = load_plan(loader, path, &flags.set, flags.seeds)?;
+    let plan = load_plan(loader, path, TableChanges { set: &flags.set, seeds: flags.seeds, ..TableChanges::default() })?;
     let report = run_plan(&plan, flags.threads, "runs")?;
 
     let labels = [
@@ -27,6 +27,7 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
         (CellVerdict::Undecided, "are undecided"),
         (CellVerdict::Agrees, "agree"),
         (CellVerdict::NotBuilt, "are not built"),
+        (CellVerdict::Skipped, "are skipped"),
     ];
     let counts = labels.map(|(verdict, label)| (report.count(verdict), label)).into_iter().filter(|(count, _)| *count > 0);
     let counts: Vec<String> = counts.map(|(count, label)| format!("{count} {label}")).collect();
@@ -87,7 +88,7 @@ fn first_failed_run<'p>(plan: &'p TablePlan, report: &TableReport) -> Option<(&'
     let (provenance, seed) = cells.find_map(|cell| Some((cell.provenance.as_ref()?, first_failed_seed(cell)?)))?;
     let is_scenario_of_cell = |scenario: &TableScenario| {
         let set = scenario.overrides.iter().map(|change| format!("{}={}", change.key, change.value));
-        scenario.path == provenance.scenario && set.eq(provenance.set.iter().cloned())
+        scenario.name == provenance.scenario && set.eq(provenance.set.iter().cloned())
     };
     plan.scenarios().find(|(scenario, _)| is_scenario_of_cell(scenario)).map(|(_, plan)| (plan, seed))
 }

@@ -48,10 +48,11 @@ pub(crate) const GROUPS: &[Group] = &[
             sandbox: test only programs that you trust. More: docs/how-to/program.md and docs/programs.md"),
         page("table", "Compare published figures and common claims with measurements", &[
             built_in("Run a table with fewer seeds", "table raft-elections --quick"),
-            built_in("Compare the costs of coordination on nine nodes", "table costs --set nodes=9"),
+            built_in("Compare the costs of coordination on nine nodes, 80 ms apart", "table costs --set nodes=9 --set latency=80ms"),
+            built_in("Give a column to each number of nodes", "table isis --vary nodes=4,7,9"),
             example("Run a table of your own, and print it as Markdown", "table my-table.toml --format md"),
-        ]).with_notes("The exit status is 0 even if a claim fails; --format json includes the verdicts. How to write a table: \
-            docs/tables.md"),
+        ]).with_notes("The exit status is 0 even if a claim fails; --format json includes the verdicts. A guide: docs/how-to/cost-tables.md. \
+            How to write a table: docs/tables.md"),
     ] },
     Group { heading: "Draw and report", pages: &[
         page("trace", "Draw the messages and faults of one run", &[
