@@ -47,6 +47,7 @@ fn run_readme_command(folder: &TestFolder, line: &str) -> String {
 fn excerpt(command: &str, output: &str) -> String {
     let pattern = match common::words(command)[1] {
         "run" => r"(?m)^.*verdict\n(?:.+\n)*",
+        "table" => r"(?m)^.*closed\n(?:.+\n)*",
         "check" => r".*p99\(convergence\.time\).*\n",
         _ => return output.to_string(),
     };
@@ -91,7 +92,7 @@ fn the_readme_shows_the_actual_output() {
         };
         updated = updated.replace(&block[0], &format!("```{language}\n{actual}```"));
         // The small size ends with the comparison of protocols.
-        if !covers_all_golden_files() {
+        if !covers_all_golden_files() && content.starts_with("$ quorate run") {
             break;
         }
     }

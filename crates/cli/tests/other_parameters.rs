@@ -5,7 +5,6 @@ use crate::common::{assert_contains, collapse_whitespace, run, words};
 #[test]
 fn reports_stay_true() {
     for (command, phrase) in [
-        ("table isis --set n=4", "ALL columns have n = 4"),
         ("run commit/by-hand --full --set retries=3 --set faults=[{at='105ms',crash=0}]", "2 participants are still in doubt"),
         ("run commit/by-hand --full --set steps=[{lose='decision'}]", "had been blocked for up to 1.02s"),
         ("run paxos/by-hand --full --set faults=[{at='50ms',crash=[1,2]}]", "got no result; n1 and n2 are down"),

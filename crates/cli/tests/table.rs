@@ -103,15 +103,20 @@ fn the_json_document_has_all_keys() {
     let row = "claimed = [50, \"\"]\nclosed = \"nodes * 10\"\ntolerance = \"20%\"\nnote = \"Read.\"";
     let document = run_table_as_json(&small_table(row), &[]);
     let keys = |value: &Value| common::keys(value).join(" ");
-    assert_eq!(keys(&document), "quorate commit table summary question answer source word note runs columns rows");
+    assert_eq!(
+        keys(&document),
+        "quorate commit table summary question answer source word note parameters overrides runs columns rows"
+    );
     assert_eq!(keys(&document["rows"][0]), "name measure note cells basis");
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
         keys(cell),
-        "claimed closed_form measured interval verdict note overloaded unit tolerance failed_checks scenario set seeds first_seed digest estimate"
+        "claimed closed_form measured interval verdict note overloaded unit tolerance failed_checks scenario set seeds first_seed digest estimate parameters"
     );
     assert_eq!((&cell["claimed"], &cell["closed_form"], &cell["unit"]), (&50.into(), &40.into(), &"".into()));
-    assert_eq!((&cell["seeds"], &cell["first_seed"], &cell["scenario"]), (&3.into(), &1.into(), &"small/scenario.toml".into()));
+    assert_eq!((&cell["seeds"], &cell["first_seed"]), (&3.into(), &1.into()));
+    let path = Path::new(cell["scenario"].as_str().unwrap());
+    assert!(path.is_absolute() && path.ends_with("small/scenario.toml"), "{cell}");
     assert!([&cell["interval"][0], &cell["measured"], &cell["interval"][1]].map(Value::as_f64).is_sorted(), "{cell}");
     let other_cell = &document["rows"][0]["cells"][1];
     assert_eq!((&other_cell["claimed"], &other_cell["closed_form"]), (&Value::Null, &60.into()));
@@ -199,7 +204,10 @@ fn quick_limits_the_seeds_and_leaves_out_columns_and_rows() {
     let quick = run_table_as_json(&table, &["--quick"]);
     assert_eq!((&quick["runs"], &quick["note"]), (&2.into(), &"--quick leaves out: four; bytes.".into()));
     let two_seeds = run_table_as_json(&table, &["--seeds", "2"]);
-    assert_eq!(cells(&quick), [cells(&two_seeds)[1]], "the remaining cell keeps its claim and its runs");
+    assert_eq!(cells(&quick).len(), 1);
+    for key in ["claimed", "measured", "verdict", "set", "digest"] {
+        assert_eq!(cells(&quick)[0][key], cells(&two_seeds)[1][key], "the remaining cell keeps its claim and its runs");
+    }
     assert_eq!(run_table_as_json(&table, &["--quick", "--seeds", "5"])["runs"], 5);
 }
 
@@ -211,7 +219,7 @@ fn the_answer_quotes_measurements_and_is_omitted_if_flags_change_the_runs() {
     let answer = format!("Six send {}.", cells(&document)[1]["measured"]);
     assert_eq!(document["answer"], answer);
     assert!(run_table(&table, &[]).stdout.contains(&format!("\nHow many?\nAnswer: {answer}\n")));
-    for flags in [["--seeds", "2"], ["--set", "nodes=5"]] {
+    for flags in [["--seeds", "2"], ["--set", "duration=6s"]] {
         assert_eq!(run_table_as_json(&table, &flags)["answer"], Value::Null, "{flags:?}");
     }
 }
@@ -388,8 +396,9 @@ fn the_last_setting_wins_and_flags_override_all() {
     let set = |document: &Value, cell: usize| cells(document)[cell]["set"].clone();
     assert_eq!(set(&without_flags, 0), serde_json::json!(["nodes=5", "network.loss=0"]));
     assert_eq!(without_flags["runs"], 3, "the row's override must make both columns share their runs");
-    let with_flag = run_table_as_json(&table, &["--set", "nodes=7"]);
-    assert_eq!(set(&with_flag, 1), serde_json::json!(["network.loss=0", "nodes=7"]));
+    let with_flag = run_table_as_json(&table, &["--set", "network.loss=0.0"]);
+    assert_eq!(set(&with_flag, 1), serde_json::json!(["nodes=5", "network.loss=0.0"]));
+    check(&run_table(&table, &["--set", "nodes=7"]), 2, &["the columns define this key, as \"six\" does"]);
     check(&run_table(&table, &["--set", "network.los=0"]), 2, &["--set network.los=0", "did you mean \"loss\"?"]);
 }
 

@@ -1,12 +1,12 @@
 //! Tests cost tables with a student's own numbers. The expected values are the textbook's formulas, worked out separately.
 //! `scripts/check-cost-tables` runs all cost tables.
 
-use crate::common::{TestFolder, assert_contains, assert_says, items, json, run, words};
+use crate::common::{TestFolder, assert_contains, check, items, json, run, words};
 use regex_lite::Regex;
 use serde_json::{Value, json};
 
 fn table(arguments: &str) -> Value {
-    json(&words(&format!("table {arguments} --format json")))
+    json(&words(&format!("table {arguments}")))
 }
 
 fn cells<'a>(document: &'a Value, row: &str) -> &'a [Value] {
@@ -29,7 +29,7 @@ fn comparison(mechanisms: &[&str], shows: &[&str], rest: &str) -> TestFolder {
 }
 
 fn compare(folder: &TestFolder, flags: &str) -> Value {
-    folder.json(&words(&format!("table small.toml --format json {flags}")))
+    folder.json(&words(&format!("table small.toml {flags}")))
 }
 
 #[test]
@@ -151,7 +151,7 @@ rows = [
 #[test]
 fn a_figure_has_a_verdict_only_in_its_setting_and_an_unfit_row_is_skipped() {
     let folder = TestFolder::with("own.toml", OWN_TABLE);
-    let document = folder.json(&words("table own.toml --vary nodes=3,5 --format json"));
+    let document = folder.json(&words("table own.toml --vary nodes=3,5"));
     let verdicts = |row: &str| cells(&document, row).iter().map(|cell| cell["verdict"].clone()).collect::<Value>();
     assert_eq!(verdicts("figure"), json!([null, "agrees"]));
     assert_eq!(verdicts("formula"), json!(["agrees", "agrees"]));
@@ -168,7 +168,7 @@ fn a_flag_that_would_falsify_the_table_is_refused() {
         ("isis --set latency=80", "write a time with its unit"),
         ("costs --set nodes=2", "write a whole number from 3"),
     ] {
-        assert_says(&run(&words(&format!("table {arguments}"))), 2, &[message]);
+        check(&run(&words(&format!("table {arguments}"))), 2, &[message]);
     }
 }
 
@@ -183,14 +183,15 @@ fn every_export_states_its_parameters() {
     for format in ["text", "md", "latex"] {
         assert_contains(&export(format), &[description]);
     }
-    assert_contains(&folder.read("figure.svg"), &[description]);
+    // The caption wraps anywhere.
+    assert_contains(&folder.read("figure.svg"), &["Parameters:", "87ms"]);
     assert_contains(&export("csv"), &[",nodes,latency,set\n", ",7,0.087,seed=3\n"]);
     let document: Value = serde_json::from_str(&export("json")).unwrap();
     assert_eq!(document["parameters"], json!({ "nodes": [7], "latency": [0.087] }));
     assert_eq!(document["overrides"], json!(["seed=3"]));
 
     let cell = &cells(&document, "ISIS, messages")[0];
-    let mut repeat = vec!["run", cell["scenario"].as_str().unwrap(), "--format", "json"];
+    let mut repeat = vec!["run", cell["scenario"].as_str().unwrap()];
     repeat.extend(items(&cell["set"]).iter().flat_map(|flag| ["--set", flag.as_str().unwrap()]));
     assert_eq!(folder.json(&repeat)["digest"], cell["digest"]);
 }

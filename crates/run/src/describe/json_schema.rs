@@ -32,7 +32,7 @@ pub fn table_schema(registry: &Registry) -> Value {
     }
     let is_always_required = |name: &Value| name != "columns" && name != "rows";
     schema["required"].as_array_mut().expect("a table has required keys").retain(is_always_required);
-    schema["anyOf"] = json!([{ "required": ["columns", "rows"] }, { "required": ["bugs"] }, { "required": ["quantities"] }]);
+    schema["anyOf"] = json!([{ "required": ["rows"] }, { "required": ["bugs"] }, { "required": ["quantities"] }]);
     share_repeated(schema)
 }
 
