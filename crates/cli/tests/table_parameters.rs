@@ -6,7 +6,7 @@ use regex_lite::Regex;
 use serde_json::{Value, json};
 
 fn table(arguments: &str) -> Value {
-    json(&words(&format!("table {arguments}")))
+    json(&words(&format!("table {arguments} --format json")))
 }
 
 fn cells<'a>(document: &'a Value, row: &str) -> &'a [Value] {
