@@ -7,7 +7,7 @@
 use defaults::*;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::{Distribution, RandomDuration};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::{DiskGroup, PlannedOperation, Setup};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};

@@ -11,6 +11,7 @@ mod embedding;
 mod peers;
 mod repeats;
 mod reports;
+mod signing;
 
 pub use embedding::Embeds;
 pub use peers::Peers;

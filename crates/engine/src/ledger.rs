@@ -2,77 +2,15 @@
 //! [`Observer`]. The [`Ledger`] is the observer that counts messages by kind and link class, tracks the causal depth (the length
 //! of a chain of messages), and hashes each node's events for the run's digest. [`NullObserver`] ignores everything.
 
-use crate::actor::{MessageKind, MessagePurpose};
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
+use crate::link::{DropCause, LinkClass};
+use crate::message::{MessageKind, MessagePurpose};
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
 use crate::time::Nanos;
 use std::iter::Sum;
-
-/// A category of links whose traffic is counted together, such as the links between regions.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LinkClass(pub(crate) u8);
-
-impl LinkClass {
-    /// Loopback: from a node to itself. Such messages are free.
-    pub const LOCAL: LinkClass = LinkClass(0);
-    /// Between a client and a replica.
-    pub const CLIENT: LinkClass = LinkClass(1);
-    /// The first of the classes that the setup defines for links between replicas.
-    pub const FIRST: LinkClass = LinkClass(2);
-
-    /// The class with this index in [`crate::setup::Network::classes`].
-    pub fn of(index: u8) -> LinkClass {
-        LinkClass(LinkClass::FIRST.0 + index)
-    }
-
-    /// Whether the link connects two replicas. Only messages over such links count towards the cost of coordination.
-    #[inline]
-    pub fn joins_replicas(self) -> bool {
-        self.0 >= LinkClass::FIRST.0
-    }
-}
-
-/// Why a message was not delivered.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DropCause {
-    /// A partition separated sender and receiver at the time of sending or of arrival.
-    Partition,
-    /// The link lost the message.
-    Loss,
-    /// The receiver was down, or crashed before it handled the message.
-    Down,
-    /// No path of links leads to the receiver.
-    NoRoute,
-    /// The queue of a link or a network interface was full.
-    Queue,
-    /// The receiver's inbox was full.
-    Inbox,
-    /// A checksum detected that the content had changed in transit.
-    Corrupt,
-}
-
-impl DropCause {
-    /// All causes, in the order of [`MessageCounts::dropped`].
-    pub const ALL: [DropCause; 7] = {
-        use DropCause::*;
-        [Partition, Loss, Down, NoRoute, Queue, Inbox, Corrupt]
-    };
-
-    pub fn name(self) -> &'static str {
-        match self {
-            DropCause::Partition => "partition",
-            DropCause::Loss => "loss",
-            DropCause::Down => "down",
-            DropCause::NoRoute => "no-route",
-            DropCause::Queue => "queue",
-            DropCause::Inbox => "inbox",
-            DropCause::Corrupt => "corrupt",
-        }
-    }
-}
 
 /// Counts for one kind of message and one link class.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]

@@ -1,7 +1,6 @@
 //! Measures the load on the queues of hosts and links within chosen periods of a run. Metering never changes the run.
 
 use crate::id::NodeId;
-use crate::network::inbound::InboundQueue;
 use crate::time::{Nanos, Time};
 use std::num::NonZeroU32;
 
@@ -246,4 +245,11 @@ impl Meter {
         }
         &mut queues[queue.position.expect("a run has fewer than 2^32 queues").get() as usize - 1]
     }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum InboundQueue {
+    /// An index into [`crate::setup::Network::shared_links`].
+    SharedLink(u32),
+    Ingress,
 }

@@ -8,6 +8,7 @@ use crate::actor::Actor;
 use crate::id::NodeId;
 use crate::setup::Setup;
 use crate::time::Time;
+use crate::violation::PropertyViolation;
 use std::fmt::Debug;
 use std::hash::Hash;
 
@@ -64,25 +65,5 @@ impl<A: Actor> Monitor<A> for () {
     const PROPERTIES: &'static [&'static str] = &[];
 }
 
-/// A property that was violated.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct PropertyViolation {
-    /// One of [`Monitor::PROPERTIES`], [`UNIQUE_UPDATES`], or the name of a [check of actions](crate::actions).
-    pub property: &'static str,
-    /// A human-readable account of the facts that prove the violation.
-    pub evidence: String,
-}
-
 /// The only property that the engine checks for every protocol: no two operations share an update id (see [`crate::Context::report_accepted`]).
 pub const UNIQUE_UPDATES: &str = "unique-updates";
-
-/// A violation, with the event at which it was found.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Violation {
-    /// The time of the event.
-    pub at: Time,
-    /// The node whose fact or update caused the violation.
-    pub node: NodeId,
-    /// The violated property and the evidence.
-    pub broken: PropertyViolation,
-}

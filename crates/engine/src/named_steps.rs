@@ -2,8 +2,8 @@
 
 use crate::collections::CompactSort;
 use crate::id::{NodeId, NodeSet};
-use crate::ledger::DropCause;
-use crate::network::{Endpoints, LinkFault, Route};
+use crate::link::{DropCause, Endpoints};
+use crate::route::{LinkFault, Route};
 use crate::script::Fate;
 use crate::time::{Nanos, Time};
 
@@ -168,7 +168,7 @@ fn names_timer(written: &str, timer: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::network::Transit;
+    use crate::link::Transit;
 
     #[test]
     fn a_message_meets_no_step_that_is_used_up_or_not_due() {

@@ -16,11 +16,11 @@ use crate::histogram::WaitTimes;
 use crate::id::{NodeId, NodeSetUnion, OpId};
 use crate::ledger::Ledger;
 use crate::meter::MeteredLoad;
-use crate::monitor::Violation;
 use crate::monitoring::Sample;
 use crate::named_steps::StepEffect;
 use crate::observations::Observations;
 use crate::omissions::Omission;
+use crate::operation_status::OperationStatus;
 use crate::partitions::PARTITION_CLASSES_MAX;
 use crate::retries::RetryCounts;
 use crate::rivals::ContestedAnswer;
@@ -29,6 +29,7 @@ use crate::script::Record;
 use crate::signature::SignatureTotals;
 use crate::time::{Nanos, Time};
 use crate::topology::InvalidTopology;
+use crate::violation::Violation;
 use crate::waiting::{Doubt, Lag};
 use crate::workload::Access;
 use std::collections::BTreeMap;
@@ -400,30 +401,6 @@ impl OperationOutcome {
     /// The number of attempts after the first.
     pub fn retries(&self) -> u16 {
         self.attempts.saturating_sub(1)
-    }
-}
-
-/// What the client knows about its operation at the end of the run.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum OperationStatus {
-    /// The client got a response.
-    Ok,
-    /// The operation did not take effect and never will.
-    Refused,
-    /// The client got no response in time. The operation may have taken effect.
-    Unknown,
-    /// The run ended before the client sent the request.
-    Unsent,
-}
-
-impl OperationStatus {
-    pub fn name(self) -> &'static str {
-        match self {
-            OperationStatus::Ok => "ok",
-            OperationStatus::Refused => "refused",
-            OperationStatus::Unknown => "unknown",
-            OperationStatus::Unsent => "unsent",
-        }
     }
 }
 

@@ -6,7 +6,7 @@
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::id::{NodeId, OpId};
-use crate::ledger::LinkClass;
+use crate::link::LinkClass;
 use crate::queue::{Entry, Key, Payload, Store, Tag, Wheel};
 use crate::world::Envelope;
 

@@ -4,9 +4,7 @@
 
 use crate::collections::HashMap;
 use crate::id::NodeId;
-use crate::ledger::DropCause;
-use crate::network::Endpoints;
-pub use crate::network::{Transit, TransitCorruption};
+use crate::link::{DropCause, Endpoints, Transit};
 use crate::time::format_duration;
 use crate::workload::ListedOperation;
 use std::collections::BTreeMap;

@@ -2,7 +2,6 @@
 //! scenario files and reports errors with their positions.
 
 pub use crate::branch::Branch;
-use crate::clock::Spread;
 use crate::fault::{BurstLoss, Corruption, ScheduledFault};
 pub use crate::host_group::{HostGroup, KindService, OverflowPolicy, TimePerByte};
 use crate::id::{NodeId, NodeSet};
@@ -11,6 +10,7 @@ use crate::network::LinkTables;
 use crate::random::{Probability, Purpose, RandomStreams};
 use crate::script::Script;
 pub use crate::settings::Settings;
+use crate::spread::Spread;
 use crate::time::{Nanos, Time};
 use crate::topology::Topology;
 pub use crate::workload::{PlannedOperation, Population, Workload};

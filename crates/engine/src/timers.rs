@@ -2,6 +2,9 @@
 //! queue is requeued when it is popped. Resetting a timeout on every message therefore costs one memory write per message instead
 //! of one queue entry.
 
+use std::fmt::Debug;
+use std::hash::Hash;
+
 /// The state of one timer of one node. Packed into 20 bytes, so that a node with a tiny actor and one timer fits a cache line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(Rust, packed(4))]
@@ -71,7 +74,7 @@ impl TimerSlot {
 }
 
 /// The number of timers that the type `T` defines.
-pub const fn count<T: crate::Timer>() -> usize {
+pub const fn count<T: crate::timers::Timer>() -> usize {
     T::Slots::COUNT
 }
 
@@ -117,6 +120,50 @@ impl Slots for Vec<TimerSlot> {
     #[inline]
     fn slots_mut(&mut self) -> &mut [TimerSlot] {
         self
+    }
+}
+
+/// The timers of a node: at most 64, numbered from 0. Arming an armed timer moves its deadline.
+pub trait Timer: Copy + Eq + Hash + Debug + 'static {
+    /// `[TimerSlot; N]` for `N` timers.
+    type Slots: Slots;
+
+    /// The index of this timer, from 0.
+    fn index(self) -> usize;
+
+    /// The timer with this index.
+    fn from_index(index: usize) -> Self;
+}
+
+/// For protocols without timers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum NoTimer {}
+
+impl Timer for NoTimer {
+    type Slots = [TimerSlot; 0];
+
+    fn index(self) -> usize {
+        match self {}
+    }
+
+    fn from_index(index: usize) -> NoTimer {
+        panic!("invalid timer index {index}: the protocol has no timers")
+    }
+}
+
+/// For protocols with one timer.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct SingleTimer;
+
+impl Timer for SingleTimer {
+    type Slots = [TimerSlot; 1];
+
+    fn index(self) -> usize {
+        0
+    }
+
+    fn from_index(_: usize) -> SingleTimer {
+        SingleTimer
     }
 }
 

@@ -2,7 +2,7 @@
 
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::RunError;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Setup, Workload};

@@ -1,14 +1,15 @@
 //! The world's promises, held by a small protocol of the tests' own: a flooded set of updates with a log on disk, clients, a
 //! timer and facts, and with flaws that a judge of convergence must tell apart from the right one.
 
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::DropCause;
-use quorate_engine::outcome::{OperationStatus, RunError};
+use quorate_engine::link::DropCause;
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::RunError;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{ClockGroup, Link, Network, PlannedOperation, Reordering, Setup, TieBreak};
 use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 use std::collections::BTreeSet;

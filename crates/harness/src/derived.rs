@@ -7,7 +7,8 @@ pub use crate::options::{
     count_fields, join_fields, planted_mistake, read_choice,
 };
 pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};
-pub use quorate_engine::event_log::{Datum, FactField, ReadFactField};
+pub use quorate_engine::datum::Datum;
+pub use quorate_engine::fact_fields::{FactField, ReadFactField};
 pub use quorate_engine::latency::Distribution;
 pub use quorate_engine::timers::count as timer_count;
 pub use quorate_engine::wire::{Copier, FieldVisitor, ValueField};

@@ -5,7 +5,8 @@ use crate::run::RunView;
 use quorate_check::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::trace::{OperationTexts, list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Time};
 use std::fmt::Debug;

@@ -20,7 +20,8 @@ use crate::run::RunView;
 use quorate_check::budget::Budget;
 use quorate_check::history::{Act, Answer, Call, History, Model, Outcome, ReadResult, Value, ValueTable};
 use quorate_check::{checks, durable, linearizable, sessions};
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::{Actor, OpId, Time};
 
 pub use cases::{Cases, CasesOfChecks};

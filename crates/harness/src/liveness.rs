@@ -7,8 +7,9 @@ use crate::measurements::measured::{note_omission, omissions_of};
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
 use quorate_engine::fault::Fault;
-use quorate_engine::ledger::DropCause;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::link::DropCause;
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{Link, Setup};
 use quorate_engine::{Actor, Time};
 

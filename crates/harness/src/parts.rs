@@ -5,7 +5,8 @@
 use crate::measurements::{Measurements, percentile, ratio};
 use crate::options::metric_of_table;
 use crate::registry::Report;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::{Nanos, seconds};
 
 /// A table of reports, with a row for each part of one kind.

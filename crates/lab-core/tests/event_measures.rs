@@ -3,7 +3,7 @@
 use crate::common::{check_errors, parse_scenario};
 use quorate_effort::effort;
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{MILLISECOND, Time};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind, TraceSelection};
 use quorate_run::run::{Verify, run_seed, trace_seed};

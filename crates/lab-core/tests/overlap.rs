@@ -1,7 +1,8 @@
 //! Tests overlapping and repeated faults: when one fault ends, the others stay in effect.
 
 use crate::common::parse_valid;
-use quorate_engine::outcome::{FaultRecord, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::SECOND;
 use quorate_run::run::{Verify, run_seed};
 

@@ -1,10 +1,10 @@
 //! Tests `[parameters]`, and expressions in every type of value.
 
 use crate::common::{Case, TYPICAL, assert_round_trips, check_error_cases, check_errors, parse_scenario, parse_valid};
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_scenario::expect::Claim;
 use quorate_scenario::plan::FaultAction;

@@ -1,11 +1,11 @@
 //! Tests that valid scenarios parse to the expected plans.
 
 use crate::common::{EVERYTHING, TYPICAL, assert_round_trips, check_golden, parse_scenario, parse_valid};
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{StopCondition, TieBreak};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_protocols::registry::ClientOperation;
 use quorate_scenario::expect::{Claim, Comparator, Subject};

@@ -5,8 +5,8 @@ use crate::journal::{ELECTED, Entry, RESIGNED};
 use crate::node::Node;
 use crate::own::Sample;
 use crate::services::Service;
-use quorate_engine::actor::Leadership;
-use quorate_engine::event_log::Datum;
+use quorate_engine::datum::Datum;
+use quorate_engine::fact::Leadership;
 use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Time, Timer, TimerSlot, Wire,

@@ -6,7 +6,7 @@ use crate::message::Content;
 use crate::node::Node;
 use crate::session::{Command, Notice, Shared};
 use crate::value::Value;
-use quorate_engine::event_log::Datum;
+use quorate_engine::datum::Datum;
 use quorate_engine::{Fact, Leadership, Monitor, NodeId, PropertyViolation};
 use quorate_harness::problems::kind::StepLog;
 use quorate_harness::problems::{AsStep, Step};

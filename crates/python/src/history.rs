@@ -2,7 +2,8 @@
 
 use crate::objects::{Request, Response};
 use crate::value::Value;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_harness::objects::{broadcast, register, set};
 use quorate_harness::{machine, problems};
 use quorate_program::own::history::{Exchange, history_entries};

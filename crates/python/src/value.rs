@@ -1,7 +1,7 @@
 //! A Python value as plain data, with its size, its digest and its text. None of them depends on the version of Python.
 
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::event_log::Datum;
+use quorate_engine::datum::Datum;
 use quorate_engine::random::Hasher64;
 use quorate_harness::hosted::intern;
 use std::cell::RefCell;

@@ -36,7 +36,9 @@ pub mod ledger {
 /// The result of a run.
 pub mod outcome {
     #[doc(inline)]
-    pub use quorate_engine::outcome::{Digest, OperationOutcome, OperationStatus, Outcome, RunError};
+    pub use quorate_engine::operation_status::OperationStatus;
+    #[doc(inline)]
+    pub use quorate_engine::outcome::{Digest, OperationOutcome, Outcome, RunError};
 }
 
 /// The configuration of a run, apart from its protocol.

@@ -12,7 +12,7 @@ use quorate_check::Verdict;
 use quorate_engine::NodeSet;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::fault::{Behaviour, Fault};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_harness::judge::{Cases, Status, finding_of};
 use quorate_harness::options::{OptionValue, Values};

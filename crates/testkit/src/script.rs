@@ -2,7 +2,7 @@
 
 use quorate_engine::fault::{Degradation, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};

@@ -2,11 +2,11 @@
 //! depend only on the seed, so a correct protocol and the deliberately broken variants of it face the same conditions.
 
 use crate::script::{Key, ToNode, crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::setup::{ClockGroup, Link, Network, Setup};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice};
 use quorate_engine::{NodeId, NodeSet, Time};

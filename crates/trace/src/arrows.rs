@@ -4,7 +4,7 @@ use crate::excerpt::handler_of;
 use crate::program::has_programs;
 use crate::program::novelty::mark_new_messages;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 

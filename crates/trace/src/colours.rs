@@ -3,7 +3,7 @@
 use crate::arrows::Arrow;
 use quorate_engine::MessagePurpose;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::trace::Trace;
 
 pub(crate) const TEXT_COLOUR: &str = "#1f2933";

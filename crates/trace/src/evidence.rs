@@ -9,7 +9,7 @@ use crate::program::{self, has_programs};
 use crate::states;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, NodeSet, OpId, Time};
 

@@ -2,7 +2,7 @@
 //! per-event work of the engine: message counters (`Ledger`), histogram, digest, and a partition that separates no nodes.
 
 use super::SEED;
-use quorate_engine::actor::{Actor, NoTimer};
+use quorate_engine::actor::Actor;
 use quorate_engine::context::Context;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::id::{NodeId, NodeSet, OpId};
@@ -11,6 +11,7 @@ use quorate_engine::ledger::Observer;
 use quorate_engine::setup::Setup;
 use quorate_engine::stepper::{Stepper, start_stepper};
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
+use quorate_engine::timers::NoTimer;
 use quorate_harness::prelude::{Message, Timer, Wire};
 
 pub(super) fn start<A: Actor<Options = (), Request = ()>, O: Observer + 'static>(nodes: u32) -> Box<dyn Stepper> {

@@ -2,7 +2,8 @@
 //! ([`Fact::leadership`](crate::Fact::leadership)); with this check, they cover every node that acts as a leader.
 
 use super::{Checker, Reply, entry_of};
-use crate::actor::{Actor, Leadership};
+use crate::actor::Actor;
+use crate::fact::Leadership;
 use crate::id::NodeId;
 use crate::time::Time;
 use std::hash::Hasher;

@@ -20,7 +20,8 @@ mod invariants;
 mod leaders;
 mod promises;
 
-use crate::actor::{Actor, Leadership};
+use crate::actor::Actor;
+use crate::fact::Leadership;
 use crate::id::{NodeId, OpId};
 use crate::setup::Setup;
 use crate::time::Time;

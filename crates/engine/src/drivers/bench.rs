@@ -3,17 +3,17 @@
 //! in a normal run, but time does not advance.
 
 use super::UntimedWorld;
-use crate::actor::{Actor, Timer};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::id::{NodeId, OpId};
 use crate::latency::Distribution;
-use crate::ledger::LinkClass;
-use crate::monitor::Violation;
+use crate::link::LinkClass;
 use crate::queue::Key;
 use crate::schedule::Event;
 use crate::setup::{Setup, Workload};
 use crate::time::SECOND;
-use crate::timers::Slots;
+use crate::timers::{Slots, Timer};
+use crate::violation::Violation;
 use crate::world::{Envelope, NodeStatus};
 
 /// A test bench: a cluster of replicas, with their disks, timers and messages in flight, that the caller steps by hand.

@@ -2,7 +2,8 @@
 
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
-use crate::outcome::{OperationOutcome, OperationStatus, Outcome};
+use crate::operation_status::OperationStatus;
+use crate::outcome::{OperationOutcome, Outcome};
 use crate::time::Time;
 
 /// A finished run of protocol `A`.

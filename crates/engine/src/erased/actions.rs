@@ -2,11 +2,13 @@
 
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
-use super::values::{ErasedMessage, ErasedValue};
 use crate::actions::{Audit, Checker, Checkers, CostEvent, CostModel, Input, Invariant, Reply, Step};
-use crate::actor::{Actor, Leadership, Timer};
+use crate::actor::Actor;
+use crate::erased_values::{ErasedMessage, ErasedValue};
+use crate::fact::Leadership;
 use crate::id::NodeId;
 use crate::time::Time;
+use crate::timers::Timer;
 use std::hash::Hasher;
 
 pub(super) fn erased_checkers<A: Actor>() -> Checkers<ErasedActor> {

@@ -2,16 +2,18 @@
 
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
-use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
 use crate::actions::{Checkers, CostModel};
-use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
+use crate::actor::{Actor, ClientStep};
 use crate::context::{Context, Embeds};
 use crate::convergence::UpdateGuarantee;
 use crate::disk::Retention;
+use crate::erased_values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
+use crate::fact::FactKind;
 use crate::id::{NodeId, OpId};
+use crate::message::MessageKind;
 use crate::signature::SignatureCosts;
 use crate::state::{InitialError, State};
-use crate::timers::TimerSlot;
+use crate::timers::{Timer, TimerSlot};
 use crate::trace::StateSummary;
 use std::rc::Rc;
 

@@ -9,11 +9,10 @@ mod actions;
 mod actor;
 mod monitor;
 mod protocol;
-mod stored;
-mod values;
 
 use crate::actor::Actor;
 use crate::drivers::stepper::Stepper;
+use crate::erased_values::{ErasedValue, WireValue};
 use crate::ledger::Ledger;
 use crate::outcome::RunError;
 use crate::replay::{self, Recording};
@@ -24,7 +23,6 @@ pub(crate) use actor::ErasedActor;
 pub(crate) use monitor::ErasedMonitor;
 pub(crate) use protocol::ErasedProtocol;
 use std::rc::Rc;
-pub(crate) use values::{ErasedMessage, ErasedValue};
 
 /// An operation's request, and its response if the client got one.
 type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
@@ -112,7 +110,7 @@ impl ErasedJob {
     }
 }
 
-fn erase_workload<R: values::WireValue>(workload: Workload<R>) -> Workload<ErasedValue> {
+fn erase_workload<R: WireValue>(workload: Workload<R>) -> Workload<ErasedValue> {
     let Workload { planned, make: make_request } = workload;
     let erase = |PlannedOperation { at, client, to, request, timeout }| PlannedOperation {
         at,

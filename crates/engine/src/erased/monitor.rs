@@ -2,12 +2,13 @@
 
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
-use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedValue, compare_by_value, downcast};
 use crate::actor::Actor;
+use crate::erased_values::{Comparable, ErasedFact, ErasedMessage, ErasedValue, compare_by_value, downcast};
 use crate::id::NodeId;
-use crate::monitor::{Monitor, PropertyViolation};
+use crate::monitor::Monitor;
 use crate::setup::Setup;
 use crate::time::Time;
+use crate::violation::PropertyViolation;
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;

@@ -3,13 +3,15 @@
 use super::actions::{TypedCostModel, erased_checkers};
 use super::actor::ErasedActor;
 use super::monitor::ErasedMonitor;
-use super::values::{ErasedValue, downcast_ref};
 use crate::actions::{Checkers, CostModel};
-use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
+use crate::actor::{Actor, ClientStep};
 use crate::context::Effect;
 use crate::convergence::UpdateGuarantee;
 use crate::disk::Retention;
+use crate::erased_values::{ErasedValue, downcast_ref};
+use crate::fact::FactKind;
 use crate::id::NodeId;
+use crate::message::MessageKind;
 use crate::signature::SignatureCosts;
 use crate::state::{InitialError, State};
 use crate::timers;

@@ -1,22 +1,20 @@
 //! The event log: everything that happens in a traced run, in order and without a limit. The tables of `docs/event-tables.md` are
 //! made from it. It takes nothing from the ledger or from the tracker of convergence, so that the tables can check both.
 
-mod datum;
-mod fact_fields;
-
-use crate::actor::{Actor, Fact, FactKind, Leadership, Message};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::collections::HashMap;
 use crate::convergence::UpdateGuarantee;
+use crate::datum::{Datum, LazyDatum};
+use crate::fact::{Fact, FactKind, Leadership};
 use crate::fault::{Fault, absent_at_start};
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
-use crate::ledger::DropCause;
+use crate::link::DropCause;
+use crate::message::Message;
 use crate::retries::RetryCause;
 use crate::setup::Setup;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey, TraceEventKind};
-pub use datum::{Datum, LazyDatum};
-pub use fact_fields::{FactField, ReadFactField};
 use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Debug)]

@@ -2,12 +2,14 @@
 
 use super::query::fault_kind;
 use super::{EventQueries, EventSource, EventStatus, EventValues, NodeFilter, Query, Selection, WaitEnd};
-use crate::actor::{FactKind, MessageKind, MessagePurpose};
 use crate::convergence::Convergence;
+use crate::fact::FactKind;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
-use crate::ledger::LinkClass;
-use crate::outcome::{OperationOutcome, OperationStatus};
+use crate::link::LinkClass;
+use crate::message::{MessageKind, MessagePurpose};
+use crate::operation_status::OperationStatus;
+use crate::outcome::OperationOutcome;
 use crate::retries::{RetryCause, role_of};
 use crate::state::log::Snapshot;
 use crate::time::{Nanos, Time};

@@ -1,8 +1,8 @@
 //! The queries about a run's events, as plain data.
 
-use crate::actor::MessagePurpose;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
+use crate::message::MessagePurpose;
 use crate::time::Time;
 use crate::workload::Access;
 use std::ops::Range;

@@ -3,8 +3,8 @@
 use super::search::{Choices, ITEM, Likeness, Search};
 use super::text::{Change, Lie};
 use super::{FieldVisitor, ListEdit, SignedField, Signers, WireField};
-use crate::actor::Message;
 use crate::id::NodeId;
+use crate::message::Message;
 use crate::signature::{Forger, SeenMessages};
 
 /// An attempt may change nothing, as when it swaps in an equal value.

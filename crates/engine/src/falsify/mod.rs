@@ -7,7 +7,7 @@ mod liar;
 mod search;
 mod text;
 
-use crate::event_log::Datum;
+use crate::datum::Datum;
 use crate::id::NodeId;
 use crate::signature::Forger;
 use crate::wire::Wire;

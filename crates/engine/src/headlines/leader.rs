@@ -1,7 +1,7 @@
 //! Times how long there is no leader that can serve, from the first fault on.
 
 use super::connectivity::Connectivity;
-use crate::actor::Leadership;
+use crate::fact::Leadership;
 use crate::id::NodeId;
 use crate::leaders::{LeaderQuorum, Voters};
 use crate::time::Time;

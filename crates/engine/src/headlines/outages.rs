@@ -2,7 +2,8 @@
 
 use crate::collections::CompactSort;
 use crate::fault::Fault;
-use crate::outcome::{OperationOutcome, OperationStatus};
+use crate::operation_status::OperationStatus;
+use crate::outcome::OperationOutcome;
 use crate::time::{Nanos, Time};
 
 /// Fewer updates in a row may fail by chance. More than the second number do not, even if a longer row did before.

@@ -1,9 +1,9 @@
 //! Decides what each message and each forced write is for, and counts it accordingly.
 
 use super::rest::Rest;
-use crate::actor::{MessageKind, MessagePurpose};
 use crate::chain::{Chain, Work};
 use crate::id::NodeId;
+use crate::message::{MessageKind, MessagePurpose};
 use crate::time::{Nanos, Time};
 use std::ops::{Add, AddAssign, Sub};
 

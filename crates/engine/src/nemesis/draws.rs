@@ -1,9 +1,9 @@
 //! The random draws of a nemesis. A draw depends only on the fault kind, the episode (one occurrence of that kind) and a lane
 //! (an index that identifies the draw's purpose), so draws do not affect each other.
 
-use crate::clock::Spread;
 use crate::id::{NodeId, NodeSet};
 use crate::random::{Draw, StreamKey, lane};
+use crate::spread::Spread;
 
 /// Per episode: the time since the previous episode.
 pub(super) const INTERVAL_LANE: u32 = 0;

@@ -3,9 +3,9 @@
 use super::PatternGenerator;
 use super::draws::EpisodeDraws;
 use super::planned_fault::{DiskDamage, FaultEffect, NodeState};
-use crate::clock::Spread;
 use crate::fault::Behaviour;
 use crate::id::NodeId;
+use crate::spread::Spread;
 
 fn choose_affected(generator: &PatternGenerator<'_>, draws: EpisodeDraws) -> Vec<NodeId> {
     draws.choose_nodes(&generator.candidates(), generator.kind.node_count)

@@ -3,10 +3,10 @@
 use super::partitions::PartitionShape;
 use super::planned_fault::{DiskDamage, NodeState};
 use super::{PatternGenerator, churn, crashes, links, nodes, partitions};
-use crate::clock::Spread;
 use crate::fault::{Behaviour, Degradation, UnsyncedTail};
 use crate::id::NodeSet;
 use crate::latency::RandomDuration;
+use crate::spread::Spread;
 
 /// The nodes that a kind of fault may affect.
 #[derive(Clone, PartialEq, Eq, Debug)]

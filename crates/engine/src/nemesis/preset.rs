@@ -6,16 +6,19 @@
 use super::classic::Situation;
 use super::draws::{self, EpisodeDraws};
 use super::scenario_faults::{ScenarioFaults, first_free_number};
-use super::{FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
-use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
-use crate::actor::{FactKind, MessageKind};
-use crate::clock::Spread;
+use super::{
+    FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, PartitionShape, Pattern, Reaction, ReactiveNemesis, TargetNodes,
+    TriggeredKind, protocol_events,
+};
 use crate::collections::{ChunkMap, CompactSort};
+use crate::fact::FactKind;
 use crate::fault::{Behaviour, Degradation, Fault, ScheduledFault, TriggerEvent, UnsyncedTail};
 use crate::id::NodeSet;
 use crate::latency::{Distribution, RandomDuration};
+use crate::message::MessageKind;
 use crate::random::{Probability, Purpose, RandomStreams, StreamKey};
 use crate::setup::{DiskGroup, Reordering, Setup};
+use crate::spread::Spread;
 use crate::time::{Nanos, Time};
 
 /// The settings of the preset.

@@ -1,13 +1,13 @@
 //! Degradations: faults that temporarily add loss, delay, duplication, reordering or corruption to some links. A `draw` is the
 //! random number from which all of a message's random outcomes are derived.
 
-use super::rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules, TransitCorruption};
-use super::{Endpoints, LinkFault, Route, Transit};
+use super::rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use crate::activations::{Activations, EndedActivations};
 use crate::fault::Degradation;
 use crate::latency::Sampler;
-use crate::ledger::DropCause;
+use crate::link::{DropCause, Endpoints, Transit, TransitCorruption};
 use crate::random::{lane, mix};
+use crate::route::{LinkFault, Route};
 use crate::time::Time;
 
 /// The active degradations, in order of start.

@@ -2,19 +2,13 @@
 //! its latency, because only then is its place among the messages of other senders known. They belong to the network, so a crash
 //! does not empty them.
 
+use super::Links;
 use super::queues::Queue;
-use super::{Endpoints, Links};
 use crate::id::NodeId;
-use crate::meter::QueueId;
+use crate::link::Endpoints;
+use crate::meter::{InboundQueue, QueueId};
 use crate::setup::{Bandwidth, Setup};
 use crate::time::{Nanos, Time};
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum InboundQueue {
-    /// An index into [`crate::setup::Network::shared_links`].
-    SharedLink(u32),
-    Ingress,
-}
 
 /// A queue is created by its first message.
 type LazyQueue = (Bandwidth, Option<Queue>);

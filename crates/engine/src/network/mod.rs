@@ -10,20 +10,20 @@ pub mod inbound;
 mod order;
 mod overlay;
 mod queues;
-mod route;
 mod rules;
 mod sites;
 
 use crate::activations::EndedActivations;
-use crate::actor::MessageKind;
 use crate::fault::Degradation;
 use crate::fault::timeline::LinkHistory;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
-use crate::ledger::{DropCause, LinkClass};
+use crate::link::{DropCause, Endpoints, LinkClass, Transit, TransitCorruption};
+use crate::message::MessageKind;
 use crate::meter::Meter;
 use crate::random::lane;
+use crate::route::Route;
 use crate::setup::{self, NetworkChange, Packets, Routing, Setup};
 use crate::time::{Nanos, Time};
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
@@ -35,8 +35,6 @@ use inbound::InboundQueues;
 use order::LinkOrder;
 pub(crate) use overlay::TopologyOverlay;
 use queues::Queues;
-pub(crate) use route::{LinkFault, Route};
-pub use rules::TransitCorruption;
 use rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use sites::Sites;
 use std::sync::{Arc, OnceLock};
@@ -132,30 +130,6 @@ impl FastPath {
         }
     }
 }
-
-/// What happens to a message that a link does not lose.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Transit {
-    pub delay: Nanos,
-    /// The delay of a duplicate, if the message is duplicated.
-    pub copy_delay: Option<Nanos>,
-    pub corruption: Option<TransitCorruption>,
-}
-
-impl Transit {
-    /// An intact message with this delay.
-    pub fn after(delay: Nanos) -> Transit {
-        Transit { delay, copy_delay: None, corruption: None }
-    }
-
-    pub(crate) fn add_delay(&mut self, extra: Nanos) {
-        self.delay = self.delay.saturating_add(extra);
-        self.copy_delay = self.copy_delay.map(|delay| delay.saturating_add(extra));
-    }
-}
-
-/// Sender and receiver.
-pub(crate) type Endpoints = (NodeId, NodeId);
 
 /// The next step on a message's route.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

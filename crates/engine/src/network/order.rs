@@ -1,9 +1,8 @@
 //! Links that deliver messages in the order of sending, as TCP does. A message that would overtake an earlier one arrives with
 //! it instead; the sender's sequence numbers then break the tie.
 
-use super::{Endpoints, Transit};
 use crate::collections::HashMap;
-use crate::ledger::LinkClass;
+use crate::link::{Endpoints, LinkClass, Transit};
 use crate::setup::Setup;
 use crate::time::Time;
 

@@ -5,6 +5,7 @@ use crate::collections::HashMap;
 use crate::fault::{BurstLoss, Corruption, Degradation};
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
+use crate::link::TransitCorruption;
 use crate::random::{Probability, lane};
 use crate::setup;
 use crate::time::Nanos;
@@ -42,15 +43,6 @@ pub(super) struct MessageEffects {
     pub(super) extra_delay: Nanos,
     pub(super) duplicated: bool,
     pub(super) corruption: Option<TransitCorruption>,
-}
-
-/// Whether the receiver detects that a message was corrupted in transit.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum TransitCorruption {
-    /// The receiver's checksum catches the change.
-    Detected,
-    /// The checksum misses the change. Holds the random draw from which the forged content is generated.
-    Undetected(u64),
 }
 
 /// Burst loss follows a two-state (good or bad) Markov chain per link. Maps (sender, receiver) to whether the link is in the bad

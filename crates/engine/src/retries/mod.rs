@@ -12,7 +12,7 @@ mod tracker;
 
 pub(crate) use tracker::RetryTracker;
 
-use crate::actor::{MessageKind, MessagePurpose};
+use crate::message::{MessageKind, MessagePurpose};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RetryCause {

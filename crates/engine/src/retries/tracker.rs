@@ -1,10 +1,10 @@
 //! Decides which messages are retries. It keeps a number for each node that has lost a message, and an entry for each retry in flight.
 
 use super::{RetryCause, RetryCounts, role_of};
-use crate::actor::{MessageKind, MessagePurpose};
 use crate::collections::HashMap;
 use crate::id::NodeId;
-use crate::network::Endpoints;
+use crate::link::Endpoints;
+use crate::message::{MessageKind, MessagePurpose};
 use crate::queue::Key;
 
 #[derive(Clone, Copy, Debug)]

@@ -2,8 +2,8 @@
 
 use super::messages::{Addition, AnySeenMessages};
 use super::{Certificate, Signatures, Signed};
-use crate::actor::Message;
 use crate::id::NodeId;
+use crate::message::Message;
 use crate::random::mix;
 use crate::wire::Wire;
 use std::cell::RefCell;

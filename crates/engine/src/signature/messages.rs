@@ -1,9 +1,9 @@
 //! The messages that the adversary has seen, and those that it adds. A [`super::Forger`] does not know the protocol's message
 //! type, and on the shared engine the protocol does not know the engine's, so both pass through [`Any`].
 
-use crate::actor::Message;
 use crate::collections::ChunkMap;
-use crate::erased::ErasedMessage;
+use crate::erased_values::ErasedMessage;
+use crate::message::Message;
 use crate::random::{Draw, StableHasherBuilder, lane};
 use std::any::Any;
 use std::collections::VecDeque;

@@ -66,7 +66,7 @@ impl<S, T> Hash for SignedContent<S, T> {
 }
 
 impl<T: Wire> Signed<T> {
-    pub(super) fn new(signer: NodeId, content: T, bytes: u32, is_genuine: impl FnOnce(u64) -> bool) -> Signed<T> {
+    pub(crate) fn new(signer: NodeId, content: T, bytes: u32, is_genuine: impl FnOnce(u64) -> bool) -> Signed<T> {
         Signed(SignedContent::new(signer, content, signer.wire_len() + u64::from(bytes), Self::visit, is_genuine))
     }
 
@@ -96,7 +96,7 @@ impl<T> Signed<T> {
 }
 
 impl<T: Wire> Certificate<T> {
-    pub(super) fn new(mut signers: Vec<NodeId>, content: T, nodes: u32, bytes: u32, is_genuine: bool) -> Certificate<T> {
+    pub(crate) fn new(mut signers: Vec<NodeId>, content: T, nodes: u32, bytes: u32, is_genuine: bool) -> Certificate<T> {
         signers.sort_unstable();
         signers.dedup();
         // The signer bitmap covers only replicas, so a client's signature invalidates the certificate.

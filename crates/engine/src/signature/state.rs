@@ -16,10 +16,10 @@ const OBSERVED_VALUES_MAX: usize = 256;
 
 #[derive(Clone)]
 pub(crate) struct Signatures {
-    pub(super) costs: SignatureCosts,
+    pub(crate) costs: SignatureCosts,
     pub(crate) totals: SignatureTotals,
     /// The client request that is being handled. Set only while [`crate::Actor::request`] runs.
-    pub(super) request: Option<ReceivedRequest>,
+    pub(crate) request: Option<ReceivedRequest>,
     /// The time at which each node finishes its queued signing and verification.
     busy_until: ChunkMap<NodeId, (Time, QueueId)>,
     pub(crate) meter: Meter,
@@ -30,14 +30,14 @@ pub(crate) struct Signatures {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct ReceivedRequest {
-    pub(super) client: NodeId,
+pub(crate) struct ReceivedRequest {
+    pub(crate) client: NodeId,
     operation: OpId,
     digest: u64,
 }
 
 impl ReceivedRequest {
-    pub(super) fn matches(&self, operation: OpId, request: &impl Wire) -> bool {
+    pub(crate) fn matches(&self, operation: OpId, request: &impl Wire) -> bool {
         self.operation == operation && self.digest == request.wire_digest()
     }
 }
@@ -105,13 +105,13 @@ impl Signatures {
         self.request = None;
     }
 
-    pub(super) fn record_signing(&mut self, node: NodeId, now: Time) {
+    pub(crate) fn record_signing(&mut self, node: NodeId, now: Time) {
         self.totals.made += 1;
         self.add_work(node, now, self.costs.sign);
     }
 
     /// Counts a verification, charges its processing time to `node`, and returns `is_valid`.
-    pub(super) fn record_verification(&mut self, node: NodeId, now: Time, is_valid: bool) -> bool {
+    pub(crate) fn record_verification(&mut self, node: NodeId, now: Time, is_valid: bool) -> bool {
         self.totals.verified += 1;
         self.totals.rejected += u64::from(!is_valid);
         self.add_work(node, now, self.costs.verify);
@@ -129,7 +129,7 @@ impl Signatures {
     }
 
     /// Lets the adversary learn a genuine signature if its receiver, `node`, is compromised.
-    pub(super) fn leak_to_adversary<T: Clone + 'static>(&mut self, node: NodeId, signed: &Signed<T>) {
+    pub(crate) fn leak_to_adversary<T: Clone + 'static>(&mut self, node: NodeId, signed: &Signed<T>) {
         if !self.compromised_nodes.contains(&node) || !signed.is_genuine() {
             return;
         }

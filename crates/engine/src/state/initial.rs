@@ -1,7 +1,7 @@
 //! The states from which the nodes of a run start.
 
 use super::State;
-use crate::event_log::Datum;
+use crate::datum::Datum;
 use crate::id::{NodeId, OpId};
 use crate::setup::Settings;
 use std::collections::BTreeMap;

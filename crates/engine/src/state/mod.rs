@@ -14,7 +14,7 @@ pub mod initial;
 pub mod log;
 mod values;
 
-pub use crate::event_log::Datum;
+pub use crate::datum::Datum;
 use crate::id::NodeId;
 pub use initial::{InitialError, past_operation};
 use std::fmt;

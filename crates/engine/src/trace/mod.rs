@@ -9,18 +9,19 @@ mod recorder;
 mod text;
 mod twins;
 
-use crate::actor::MessageKind;
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::event_log::EventLog;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
-use crate::ledger::DropCause;
-use crate::monitor::PropertyViolation;
-use crate::outcome::{FormerTarget, OperationStatus};
+use crate::link::DropCause;
+use crate::message::MessageKind;
+use crate::operation_status::OperationStatus;
+use crate::outcome::FormerTarget;
 use crate::retries::RetryCause;
 use crate::state::Datum;
 use crate::state::log::StateLog;
 use crate::time::Time;
+use crate::violation::PropertyViolation;
 use crate::waits::WaitGraph;
 use crate::wire::fields::Value;
 pub(crate) use causes::MessageKey;
@@ -360,7 +361,7 @@ impl Trace {
     }
 
     /// Sets the names of the timers. Needed after a type-erased run, whose actor knows its timers only by index.
-    pub(crate) fn with_timer_names<T: crate::Timer>(mut self) -> Trace {
+    pub(crate) fn with_timer_names<T: crate::timers::Timer>(mut self) -> Trace {
         Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::of_timers::<T>();
         self
     }

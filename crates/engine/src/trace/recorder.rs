@@ -10,20 +10,20 @@ use super::{
     EVENTS_MAX, EventDetails, InitialState, LateFault, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection,
     TracedOperation,
 };
-use crate::actor::{Actor, Fact};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::event_log::{EventLog, LogEntry};
+use crate::fact::Fact;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
-use crate::ledger::DropCause;
-use crate::monitor::PropertyViolation;
-use crate::network::Endpoints;
+use crate::link::{DropCause, Endpoints};
 use crate::outcome::Outcome;
 use crate::retries::RetryCause;
 use crate::setup::Settings;
 use crate::state::log::StateRecorder;
 use crate::time::Time;
+use crate::violation::PropertyViolation;
 use crate::waits::WaitRecorder;
 use crate::wire::Wire;
 use crate::wire::mentions::mentioned_operations;

@@ -1,8 +1,9 @@
 //! Lazily formatted `Debug` text for the values in a trace. Most values are never shown, so each is formatted on first use.
 
-use crate::actor::{Message, Timer};
+use crate::message::Message;
 use crate::state::Datum;
 use crate::timers;
+use crate::timers::Timer;
 use crate::wire::fields::Value;
 use std::any::Any;
 use std::cell::OnceCell;

@@ -2,7 +2,7 @@
 
 use super::{Awaited, Delay, MessageName, Step, StepId, WaitRecorder};
 use crate::id::{NodeId, OpId};
-use crate::ledger::DropCause;
+use crate::link::DropCause;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey};
 

@@ -14,7 +14,7 @@ pub(crate) use recorder::WaitRecorder;
 
 use crate::collections::{ChunkMap, ChunkSet, HashMap};
 use crate::id::{NodeId, OpId, UpdateId};
-use crate::ledger::DropCause;
+use crate::link::DropCause;
 use crate::time::Time;
 
 /// An index into [`WaitGraph::steps`].

@@ -15,9 +15,8 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 use std::rc::Rc;
 
-pub use crate::event_log::Datum;
-pub use crate::falsify::{Copier, ListEdit};
-pub use crate::falsify::{FieldVisitor, WireField};
+pub use crate::datum::Datum;
+pub use crate::falsify::{Copier, FieldVisitor, ListEdit, WireField};
 
 /// A value with a canonical, portable encoding: two values are equal if and only if their encodings are equal.
 #[diagnostic::on_unimplemented(

@@ -2,7 +2,7 @@
 
 use super::{FieldVisitor, Sink, Wire};
 use crate::collections::{ChunkMap, ChunkSet};
-use crate::event_log::Datum;
+use crate::datum::Datum;
 use crate::falsify::ListEdit;
 use crate::id::{NodeId, OpId, UpdateId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -4,14 +4,16 @@ use super::World;
 use super::costs::audit;
 use crate::abridge::abridge;
 use crate::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of};
-use crate::actor::{Actor, Message};
+use crate::actor::Actor;
 use crate::collections::ChunkSet;
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
-use crate::monitor::{Monitor, PropertyViolation};
+use crate::message::Message;
+use crate::monitor::Monitor;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
+use crate::violation::PropertyViolation;
 use std::fmt::Debug;
 
 /// Evidence shows at most this many characters of a message, which may hold a whole log.

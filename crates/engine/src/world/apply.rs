@@ -8,21 +8,22 @@ use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
 use crate::actions::CostEvent;
-use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
+use crate::actor::{Actor, TimerRole};
 use crate::chain::Chain;
 use crate::context::Effect;
+use crate::fact::Fact;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
-use crate::monitor::{PropertyViolation, Violation};
-use crate::outcome::RunError;
-use crate::outcome::VIOLATIONS_KEPT_MAX;
+use crate::message::Message;
+use crate::outcome::{RunError, VIOLATIONS_KEPT_MAX};
 use crate::queue::Key;
 use crate::random::Draw;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};
-use crate::timers::Slots;
+use crate::timers::{Slots, Timer};
+use crate::violation::{PropertyViolation, Violation};
 
 /// Like [`take_effect`] for an effect whose variant is known, but moves only the one field that may own memory. Safe code would
 /// copy the whole effect to the stack first.

@@ -4,7 +4,7 @@
 use super::World;
 use crate::actor::Actor;
 use crate::chain::Chain;
-use crate::clock::{Clock, Spread};
+use crate::clock::Clock;
 use crate::collections::CompactSort;
 use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
@@ -15,6 +15,7 @@ use crate::queue::Key;
 use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
 use crate::setup::{ClockGroup, Setup};
+use crate::spread::Spread;
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 

@@ -3,18 +3,20 @@
 use super::World;
 use super::actions::abbreviate;
 use crate::actions::{Audit, Cost, CostEvent, CostModel, Step};
-use crate::actor::{Actor, Message, Timer};
-use crate::clock::Spread;
+use crate::actor::Actor;
 use crate::collections::ChunkSet;
 use crate::fault::Fault;
 use crate::finding::Finding;
 use crate::id::NodeId;
 use crate::ledger::Observer;
-use crate::monitor::PropertyViolation;
+use crate::message::Message;
 use crate::random::Probability;
 use crate::schedule::Schedule;
 use crate::script::Fate;
 use crate::setup::{Link, Setup};
+use crate::spread::Spread;
+use crate::timers::Timer;
+use crate::violation::PropertyViolation;
 use std::fmt::Debug;
 
 /// Shows an event to the cost model, if the run has one. A method would borrow the whole world.

@@ -2,12 +2,14 @@
 //! see. [`super::send`] handles all other messages, and would give the same result for these.
 
 use super::{Node, World};
-use crate::actor::{Actor, Message};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::context::Effect;
 use crate::headlines::TrafficMeter;
 use crate::id::NodeId;
-use crate::ledger::{LinkClass, Observer};
+use crate::ledger::Observer;
+use crate::link::LinkClass;
+use crate::message::Message;
 use crate::network::FastPath;
 use crate::partitions::BlockedRecipients;
 use crate::queue::Key;

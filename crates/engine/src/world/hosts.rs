@@ -6,12 +6,14 @@ mod outbox;
 
 use super::triggers::NodeAction;
 use super::{NodeStatus, TimelineEvent, World};
-use crate::actor::{Actor, Message, MessageKind};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
 use crate::latency::{RandomDuration, Sampler};
-use crate::ledger::{DropCause, LinkClass, Observer};
+use crate::ledger::Observer;
+use crate::link::{DropCause, LinkClass};
+use crate::message::{Message, MessageKind};
 use crate::meter::{Meter, MeteredLoad, QueueId};
 use crate::outcome::RunError;
 use crate::queue::Key;

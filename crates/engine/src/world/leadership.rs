@@ -2,8 +2,9 @@
 
 use super::{NodeStatus, World};
 use crate::activations::EndedActivations;
-use crate::actor::{Actor, Leadership};
+use crate::actor::Actor;
 use crate::cuts::{as_cut, dead_links};
+use crate::fact::Leadership;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
 use crate::leaders::Voters;

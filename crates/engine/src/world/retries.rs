@@ -5,7 +5,7 @@ use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::id::NodeId;
 use crate::ledger::Observer;
-use crate::network::Endpoints;
+use crate::link::Endpoints;
 use crate::retries::RetryCause;
 use crate::schedule::Schedule;
 

@@ -3,10 +3,12 @@
 //! possible the fault is applied immediately, so that a node can crash between two sends of one handler.
 
 use super::{NodeStatus, TimelineEvent, World};
-use crate::actor::{Actor, FactKind, MessageKind};
+use crate::actor::Actor;
+use crate::fact::FactKind;
 use crate::fault::{Fault, TriggerEvent};
 use crate::id::NodeId;
 use crate::ledger::Observer;
+use crate::message::MessageKind;
 use crate::nemesis::Reactor;
 use crate::outcome::FaultRecord;
 use crate::random::mix;

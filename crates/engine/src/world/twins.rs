@@ -8,7 +8,7 @@
 use super::byzantine::DelayedSend;
 use super::hosts::Envelope;
 use super::{NodeStatus, World};
-use crate::actor::{Actor, Timer};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::context::{Context, Effect};
@@ -19,7 +19,7 @@ use crate::random::{Draw, mix};
 use crate::schedule::Schedule;
 use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};
-use crate::timers::Slots;
+use crate::timers::{Slots, Timer};
 use crate::wire::Wire;
 
 /// Distinguishes the twin's events in the node's event digest.

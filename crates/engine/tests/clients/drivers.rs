@@ -1,12 +1,11 @@
 //! Tests of clients under exhaustive exploration, of duplicate updates, and of the memory used per operation.
 
 use super::store::*;
-use crate::support::simulate;
-use crate::support::{constant_ms, crash, fault_at, single_node};
+use crate::support::{constant_ms, crash, fault_at, simulate, single_node};
 use quorate_effort::effort;
 use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::{PlannedOperation, Population, Setup};
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::workload::RetryPolicy;

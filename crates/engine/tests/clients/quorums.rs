@@ -3,7 +3,7 @@
 
 use super::store::{RETRY_POLICY, closed_loop, cluster_setup, constant_backoff, message_counts};
 use crate::support::{constant_ms, probability, simulate_and_replay};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::{Population, Setup, Workload};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::MILLISECOND;

@@ -4,7 +4,8 @@
 use crate::support::{constant_ms, simulate_and_replay};
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::MessageCounts;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{Population, Setup, Workload};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};

@@ -4,9 +4,9 @@ use super::counter::{
     DEFAULT_OPTIONS, Event, assert_same_except, cluster_setup, events_of_node, is_received_from, run_checked, run_with_faults,
 };
 use crate::support::{fault_at, single_node};
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::{ClockGroup, Setup};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 

@@ -7,7 +7,7 @@ use super::counter::{
 };
 use crate::support::{constant_ms, crash, fault_at, single_node};
 use quorate_engine::fault::Fault;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::setup::{HostGroup, OverflowPolicy, Setup};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};

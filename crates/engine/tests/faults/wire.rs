@@ -9,7 +9,7 @@ use crate::support::{constant_ms, count_dropped, fault_at, probability, single_n
 use quorate_effort::effort;
 use quorate_engine::fault::{BurstLoss, Corruption, Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Reordering, Setup};
 use quorate_engine::time::MILLISECOND;

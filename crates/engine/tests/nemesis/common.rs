@@ -1,12 +1,12 @@
 //! Fixtures for the tests of the nemesis, which draws a random fault schedule from a seed. A fault kind combines a pattern (what
 //! breaks) with its targets and timing. Each occurrence of a kind is an episode.
 
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Behaviour, Degradation, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::{Distribution, RandomDuration};
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
 use quorate_engine::random::Probability;
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 
 pub(crate) const NODES: u32 = 7;

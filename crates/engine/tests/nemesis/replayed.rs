@@ -8,12 +8,12 @@ use super::common::{
 use super::model::{Model, Presence};
 use quorate_effort::effort;
 use quorate_engine::NodeId;
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::ClockGroup;
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;

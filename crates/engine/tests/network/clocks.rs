@@ -3,9 +3,9 @@
 
 use super::messenger::*;
 use crate::support::single_node;
-use quorate_engine::clock::Spread;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{ClockGroup, ClockJumps, Setup, Wander};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 

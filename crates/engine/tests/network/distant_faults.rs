@@ -4,7 +4,7 @@ use super::messenger::*;
 use crate::support::{count_dropped, fault_at, single_node};
 use quorate_engine::fault::{Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::named_steps::{MessageChoice, NamedStep, StepAction};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::Setup;

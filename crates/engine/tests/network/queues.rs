@@ -5,7 +5,7 @@ use super::messenger::*;
 use crate::support::single_node;
 use quorate_effort::{effort, sample};
 use quorate_engine::latency::{Distribution, Sampler};
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::{Bandwidth, HostGroup, Link, PlannedOperation, Setup, Sites};
 use quorate_engine::time::{MICROSECOND, MILLISECOND, SECOND};

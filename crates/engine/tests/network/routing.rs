@@ -3,7 +3,7 @@
 use super::messenger::*;
 use crate::support::{count_dropped, crash, fault_at, single_node};
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::setup::{NetworkChange, Routing, ScheduledChange, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::topology::Topology;
@@ -193,8 +193,8 @@ fn exploration_treats_paths_as_single_steps() {
     let mut setup = topology_setup(Topology::Edges([(0, 1), (1, 2)].into()), 4, 9);
     let service = Some(latency::Distribution::Constant { ns: SECOND }.into());
     setup.hosts = vec![setup::HostGroup { service, inbox: Some(1), ..setup::HostGroup::plain(NodeSet::range(0, 4)) }];
-    let jumps = setup::ClockJumps { every: latency::Distribution::Constant { ns: 1 }.into(), by_ns: clock::Spread::Constant(1) };
-    setup.clocks = setup::ClockGroup::of_all(4, clock::Spread::ZERO, clock::Spread::ZERO);
+    let jumps = setup::ClockJumps { every: latency::Distribution::Constant { ns: 1 }.into(), by_ns: spread::Spread::Constant(1) };
+    setup.clocks = setup::ClockGroup::of_all(4, spread::Spread::ZERO, spread::Spread::ZERO);
     setup.clocks[0].jumps = Some(jumps);
     let commands = vec![send(0, 0, 2), command(0, 1, Command::Broadcast), send(0, 0, 3)];
     let bounds = explore::SearchBounds { depth: 12, states: 10_000, losses: 1, duplications: 1, crashes: 0 };

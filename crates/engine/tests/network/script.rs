@@ -1,11 +1,10 @@
 //! Tests of scripts, which replace random draws by given outcomes. The fate of a message is its delay, or the cause of its loss.
 
 use super::messenger::*;
-use crate::support::probability;
-use crate::support::simulate;
+use crate::support::{probability, simulate};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::DropCause;
-use quorate_engine::script::{Fate, Script, Transit};
+use quorate_engine::link::{DropCause, Transit};
+use quorate_engine::script::{Fate, Script};
 use quorate_engine::setup::{Link, Network, Setup};
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::*;

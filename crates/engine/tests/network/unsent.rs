@@ -3,7 +3,7 @@
 use super::messenger::*;
 use crate::support::{count_dropped, crash, fault_at, single_node};
 use quorate_engine::fault::Fault;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::setup::{Bandwidth, HostGroup, Settings, Setup};
 use quorate_engine::topology::Topology;
 

@@ -5,10 +5,10 @@ use crate::ns::Ns;
 use quorate::liveness::drift_ppb_max;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{ClockGroup, Setup};
+use quorate_engine::spread::Spread;
 
 const PPB_PER_PPM: i64 = 1_000;
 

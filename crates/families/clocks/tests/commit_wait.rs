@@ -3,7 +3,7 @@
 use crate::{MS, SUITE, assert_ms, ms, with_offsets};
 use quorate_engine::fault::Fault;
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus::{Ok, Refused, Unknown};
+use quorate_engine::operation_status::OperationStatus::{Ok, Refused, Unknown};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::OptionValue::Choice;

@@ -1,9 +1,9 @@
 //! Tests `logical-clocks` against the transitive closure of its events, and against closed forms.
 
 use crate::{MS, SUITE, assert_ms, with_offsets};
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::{ClockGroup, Setup};
+use quorate_engine::spread::Spread;
 use quorate_harness::options::OptionValue::{Choice, Integer};
 use quorate_harness::registry::Report;
 use quorate_testkit::effort;

@@ -4,8 +4,8 @@ mod commit_wait;
 mod logical;
 mod sync;
 
-use quorate_engine::clock::Spread;
 use quorate_engine::setup::{ClockGroup, Setup};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::OptionValue::{self, Choice, Integer};
 use quorate_harness::registry::Report;

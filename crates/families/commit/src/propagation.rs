@@ -6,7 +6,8 @@ use quorate_engine::Time;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::headlines::Headlines;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 /// A participant's time from its yes vote, or from a restart with that vote, until it applied the commit.
 struct Lag {

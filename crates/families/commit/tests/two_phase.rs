@@ -4,7 +4,7 @@
 use crate::SUITE;
 use quorate_engine::NodeSet;
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, RetryPolicy};

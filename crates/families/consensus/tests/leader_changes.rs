@@ -3,7 +3,7 @@
 
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::OptionValue;
 use quorate_testkit::script::*;

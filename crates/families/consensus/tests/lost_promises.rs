@@ -4,7 +4,7 @@
 use crate::SUITE;
 use quorate_engine::NodeId;
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
 use quorate_harness::options::OptionValue;

@@ -4,7 +4,7 @@ use crate::SUITE;
 use quorate_engine::NodeId;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::OptionValue::{self, Choice, Integer};
 use quorate_harness::registry::JobError;

@@ -20,7 +20,7 @@ use quorate_check::visibility::{self, Event, EventKind, Observation, Specificati
 use quorate_engine::OpId;
 use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 
 pub(super) const SPECIFICATION_CHECK: CheckInfo =
     CheckInfo::new("specified", "every read returns what the type's specification requires for the operations visible to it");

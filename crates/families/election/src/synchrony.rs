@@ -4,7 +4,7 @@
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;

@@ -2,12 +2,14 @@
 
 use crate::SUITE;
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue;
-use quorate_testkit::script::{Key, ToNode, assert_passed, crash_at, fault_at, restart_at, sent_count, setup_with_faults};
-use quorate_testkit::script::{assert_no_violation, single_node, statuses, write_at};
+use quorate_testkit::script::{
+    Key, ToNode, assert_no_violation, assert_passed, crash_at, fault_at, restart_at, sent_count, setup_with_faults, single_node,
+    statuses, write_at,
+};
 
 #[test]
 fn plumtree_rebuilds_a_tree_without_its_root() {

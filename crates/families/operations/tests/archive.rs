@@ -4,7 +4,7 @@ use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, Trigger, TriggerEvent, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::judge::Status;

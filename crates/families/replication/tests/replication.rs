@@ -3,7 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::random::StreamKey;
 use quorate_engine::setup::{DiskGroup, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};

@@ -2,7 +2,8 @@
 
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 /// An operation that was sent and not refused.
 #[derive(Clone, Copy)]

@@ -3,7 +3,7 @@
 use crate::SUITE;
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition};
-use quorate_engine::outcome::OperationStatus::{Ok, Refused};
+use quorate_engine::operation_status::OperationStatus::{Ok, Refused};
 use quorate_engine::setup::Setup;
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
 use quorate_testkit::script::*;

@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::NodeSet;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
 use quorate_harness::options::OptionValue;

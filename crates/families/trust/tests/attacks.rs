@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_harness::options::OptionValue;
 use quorate_harness::options::OptionValue::{Choice, Flag, Integer};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};

@@ -1,7 +1,7 @@
 //! What each strategy of `conflict-resolution` loses in one known conflict.
 
 use crate::SUITE;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_harness::options::OptionValue::{Choice, Integer};
 use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, operation_at, statuses, write_at};

@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
-use quorate_engine::outcome::OperationStatus::{Ok, Refused, Unknown};
+use quorate_engine::operation_status::OperationStatus::{Ok, Refused, Unknown};
 use quorate_harness::options::OptionValue::{Choice, Flag, Integer};
 use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::*;

@@ -2,7 +2,8 @@
 
 use crate::registry::Job;
 use quorate_engine::finding::Finding;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::workload::Access;
 
 /// What a check judges. See [`Declaration::CASES`](crate::declaration::Declaration::CASES).

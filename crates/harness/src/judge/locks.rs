@@ -10,7 +10,7 @@ use quorate_check::Verdict;
 use quorate_check::exclusion::{Access, Section, judge_fencing, judge_sections};
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 
 /// The interval in which a client holds a lock, as observed by clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,7 +5,8 @@ use super::measured::{Measured, omitting};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::headlines::Amount;
 use quorate_engine::omissions::{Limit, Omission, ShareKind};
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 fn limited(value: impl MetricValue, limit: Limit, applies: impl FnOnce(f64) -> bool) -> Measured {
     let value = value.into_value();

@@ -2,7 +2,8 @@
 
 use super::{AsStep, Request, Response, Step};
 use crate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 pub(super) type Judgement = (Vec<(CheckInfo, Finding)>, MetricSet);
 

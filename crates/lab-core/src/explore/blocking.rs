@@ -4,7 +4,7 @@
 //! longest timer counts as blocked.
 
 use quorate_engine::fault::{Fault, ScheduledFault};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::judge::Status;

@@ -4,7 +4,8 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Chart, band_of_runs, fault_lane, format_seed_count, line_name};
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale, Unit};
 use quorate_scenario::numbers::format_nanos;

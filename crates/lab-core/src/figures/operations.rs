@@ -3,7 +3,8 @@
 
 use super::fault_lane;
 use super::run_data::RunData;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 use quorate_figure::{Axis, Chart, Curve, Mark, NEUTRAL, Plot, Point, Scale, Unit};
 use quorate_scenario::plan::Plan;

@@ -4,7 +4,7 @@
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
 use quorate_check::Verdict;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};

@@ -4,7 +4,8 @@
 use super::simplify::quiet_network;
 use super::{Shrinker, is_degradation};
 use quorate_engine::latency::Distribution;
-use quorate_engine::script::{Fate, Script, Transit};
+use quorate_engine::link::Transit;
+use quorate_engine::script::{Fate, Script};
 use quorate_engine::time::Nanos;
 use quorate_run::run::record_seed;
 use quorate_scenario::plan::{Plan, Schedule};

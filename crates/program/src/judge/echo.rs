@@ -4,7 +4,7 @@ use super::{Run, format_time};
 use crate::node::INIT_TIMEOUT;
 use quorate_check::history::Operation;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Finding;
 

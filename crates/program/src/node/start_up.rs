@@ -7,11 +7,11 @@
 use super::{Life, Node};
 use crate::cluster::{Shared, State};
 use crate::events::NodeFact;
-use quorate_engine::clock::Spread;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::fault::absent_at_start;
 use quorate_engine::outcome::RunError;
 use quorate_engine::setup::{ClockGroup, Settings, Setup, Workload};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_engine::{Fact, NodeId, NodeSet};
 use quorate_host::{Next, Slice};

@@ -9,7 +9,7 @@ use crate::events::NodeFact;
 use crate::judge::{Run, format_time};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::ConvergenceOutcome;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::judge::{Finding, Status};

@@ -3,7 +3,8 @@
 use super::operations::can_be_listed;
 use crate::judge::Run;
 use crate::workloads::Response;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::SECOND;
 use quorate_engine::{OpId, Time};
 use serde_json::{Value, json};

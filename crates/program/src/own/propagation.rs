@@ -5,7 +5,7 @@ use crate::events::NodeFact;
 use crate::judge::Run;
 use quorate_engine::events::EventValues;
 use quorate_engine::headlines::Headlines;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::{NodeId, Time};
 
 /// A smaller share of omitted updates is not worth a remark.

@@ -2,7 +2,7 @@
 
 use super::table::{Cell, Column, ColumnType, EventTable};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::event_log::Datum;
+use quorate_engine::datum::Datum;
 use quorate_scenario::escape;
 use serde_json::{Value, json};
 

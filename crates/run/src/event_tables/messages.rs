@@ -3,8 +3,10 @@
 use super::fields::add_fields;
 use super::table::{EventTable, table};
 use quorate_engine::Time;
-use quorate_engine::event_log::{Ancestry, Datum, EventLog, LogEntry, MessageBody, SentMessage};
-use quorate_engine::ledger::{CLIENT_KINDS, DropCause};
+use quorate_engine::datum::Datum;
+use quorate_engine::event_log::{Ancestry, EventLog, LogEntry, MessageBody, SentMessage};
+use quorate_engine::ledger::CLIENT_KINDS;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::retries::{RetryCause, role_of};
 

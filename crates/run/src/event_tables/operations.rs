@@ -3,7 +3,7 @@
 use super::table::{EventTable, table};
 use crate::run::logged::LoggedRun;
 use quorate_engine::event_log::{EventLog, LogEntry};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::workload::Access;
 
 pub(super) fn table(log: &EventLog, LoggedRun { plan, outcome, trace, .. }: &LoggedRun<'_>) -> EventTable {

@@ -1,7 +1,8 @@
 //! Counts a run's operations by outcome, and separates reads from writes, because a service may serve one while the other fails.
 
 pub use crate::run::measure::operations;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct OperationCounts {

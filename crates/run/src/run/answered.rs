@@ -3,7 +3,8 @@
 use super::reruns;
 use quorate_engine::OpId;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome, StopReason};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::{OperationOutcome, Outcome, StopReason};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::judge::{Finding, Status};

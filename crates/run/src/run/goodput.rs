@@ -5,7 +5,7 @@
 //! and a period lasts as long as its clients sent or as long as the service took, whichever is longer.
 
 use super::window::WindowedRun;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::LoadModel;
 

@@ -4,7 +4,8 @@ use super::RunReport;
 use super::headlines::HeadlineRun;
 use super::measure::{answered_operations, count_with_status, operations};
 use quorate_engine::omissions::{Limit, Omission, ShareKind};
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::workload::Access;
 use quorate_harness::measurements::Measured;
 use quorate_harness::measurements::limits::{

@@ -5,7 +5,8 @@
 
 use super::window::{WindowedRun, busiest_queue};
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
 use quorate_scenario::expect::RunResults;

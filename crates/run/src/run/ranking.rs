@@ -2,7 +2,8 @@
 //! still in flight counts against the bounds that it has outwaited, and is otherwise left out.
 
 use quorate_engine::OpId;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, seconds};
 use quorate_scenario::expect::{Censoring, Statistic};
 use quorate_scenario::statistics::{Latencies, Unserved};

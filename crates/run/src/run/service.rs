@@ -4,7 +4,8 @@ use super::answered::population_index;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::timeline::Periods;
 use quorate_engine::meter::MeteredPeriod;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time};
 

@@ -6,7 +6,8 @@ use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet, OpId};
-use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::time::Nanos;
 use std::cell::OnceCell;
 

@@ -2,14 +2,14 @@
 
 use super::RunReport;
 use super::faults::{describe_step, fault_text};
-use super::measure::has_unreported_updates;
-use super::measure::{fault_times, operations};
+use super::measure::{fault_times, has_unreported_updates, operations};
 use crate::measure::untested::{TestSubject, Untested};
 use quorate_check::Verdict;
-use quorate_engine::actor::MessagePurpose;
 use quorate_engine::events::EventSource;
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::{FaultRecord, OperationStatus};
+use quorate_engine::message::MessagePurpose;
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::FaultRecord;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::Access;
 use quorate_harness::registry::Check;

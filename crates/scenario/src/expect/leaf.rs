@@ -15,7 +15,7 @@ use crate::arithmetic::{Cursor, Token};
 use crate::events::{self, EventScope, MESSAGE_ROLES};
 use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
-use quorate_engine::actor::MessagePurpose;
+use quorate_engine::message::MessagePurpose;
 use quorate_harness::hosted;
 use quorate_harness::options::{metric_of_table, table_keys};
 use quorate_harness::registry::MetricInfo;

@@ -4,7 +4,7 @@ use super::Derivation;
 use crate::events::EventCall;
 use crate::metrics::Unit;
 use crate::reading::Reading;
-use quorate_engine::actor::{MessageKind, MessagePurpose};
+use quorate_engine::message::{MessageKind, MessagePurpose};
 use quorate_engine::retries::{Retries, role_of};
 use std::sync::Arc;
 

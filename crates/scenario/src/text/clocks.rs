@@ -4,9 +4,10 @@ use super::error::ParseResult;
 use super::schema::scenario::CLOCKS;
 use super::spanned_value::SpannedValue;
 use crate::units::{self, quoted};
-use quorate_engine::clock::{DRIFT_PPB_MAX, Spread, WANDER_PPB_MAX};
+use quorate_engine::clock::{DRIFT_PPB_MAX, WANDER_PPB_MAX};
 use quorate_engine::id::NodeSet;
 use quorate_engine::setup::{ClockGroup, ClockJumps};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::MILLISECOND;
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use crate::lanes::{PartitionBar, bar_lanes};
 use crate::node_name;
 use crate::twins::split_among_twins;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::time::{Nanos, Time};
 
 impl Diagram<'_> {

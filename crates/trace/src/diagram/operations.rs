@@ -8,7 +8,7 @@ use crate::node_name;
 use crate::program::has_programs;
 use crate::svg::{Anchor, text_width};
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::trace::{Trace, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};

@@ -2,7 +2,7 @@
 
 use super::{Clause, Sentence, find_operation};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::trace::{Trace, TracedOperation};
 

@@ -10,7 +10,7 @@ use crate::node_name;
 use crate::twins::acting_name;
 use quorate_check::visible::one_line;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, OpId, Time};

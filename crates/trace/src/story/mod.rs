@@ -23,7 +23,7 @@ use programs::program_clauses;
 use quorate_check::visible::one_line;
 use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
 

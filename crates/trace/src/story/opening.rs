@@ -3,7 +3,7 @@
 use super::Clause;
 use super::events::median_delay;
 use crate::excerpt::{end_of_handler, handler_of};
-use quorate_engine::actor::MessagePurpose;
+use quorate_engine::message::MessagePurpose;
 use quorate_engine::time::Nanos;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 

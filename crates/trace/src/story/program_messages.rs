@@ -9,7 +9,7 @@ use crate::program::novelty::{Message, Novelty, classify, original_send};
 use crate::program::{content, is_service, note, typical_delay};
 use crate::words::json::Body;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::time::{MILLISECOND, Nanos, format_duration};
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, Time};

@@ -10,7 +10,7 @@ use crate::program::focus::{failure_point, named_operations};
 use crate::program::{describe_clocks, is_service, logged_line, note};
 use quorate_check::visible::one_line;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
 use std::cmp::Reverse;

@@ -3,7 +3,7 @@
 use super::moments::WatcherRef;
 use super::outcomes::Fixation;
 use super::{SearchBounds, Timetable};
-use crate::monitor::Violation;
+use crate::violation::Violation;
 use std::fmt;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;

@@ -21,8 +21,8 @@ mod witness;
 
 use crate::actor::Actor;
 use crate::erased::ErasedJob;
-use crate::monitor::Violation;
 use crate::setup::{Setup, Workload};
+use crate::violation::Violation;
 pub use exploration::{Coverage, Exploration, Hints, Judgement, SearchStop, Supervisor, SupervisorRef};
 pub use step::PathStep;
 pub use timetable::Timetable;

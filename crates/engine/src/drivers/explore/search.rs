@@ -10,8 +10,8 @@ use super::{Coverage, Judgement, PathStep, SearchBounds, SearchResult, SearchSto
 use crate::choices::ChoiceScript;
 use crate::collections::{HashMap, HashSet};
 use crate::erased::ErasedJob;
-use crate::monitor::Violation;
 use crate::time::{MILLISECOND, Nanos};
+use crate::violation::Violation;
 
 /// The least times between two steps of a run that are tried. The first is easier to read, and the second changes clocks less.
 const STEP_GAPS: [Nanos; 2] = [MILLISECOND, 1];

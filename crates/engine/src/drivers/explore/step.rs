@@ -1,15 +1,16 @@
 //! The steps of a path, and their execution in a world without timing.
 
-use crate::actor::{Actor, Message};
+use crate::actor::Actor;
 use crate::choices::ChoiceScript;
 use crate::drivers::UntimedWorld;
 use crate::erased::{ErasedActor, ErasedJob};
 use crate::fault::{Behaviour, Fault};
 use crate::id::{NodeId, OpId};
-use crate::monitor::Violation;
+use crate::message::Message;
 use crate::random::Probability;
 use crate::schedule::{Event, SentMessage};
 use crate::time::Time;
+use crate::violation::Violation;
 use std::fmt;
 
 pub(super) type SearchWorld = UntimedWorld<ErasedActor>;

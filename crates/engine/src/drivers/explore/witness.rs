@@ -2,8 +2,9 @@
 
 use super::parts::hash_of;
 use crate::actions::{Checker, Reply};
-use crate::actor::Leadership;
-use crate::erased::{ErasedActor, ErasedMessage, ErasedProtocol, ErasedValue};
+use crate::erased::{ErasedActor, ErasedProtocol};
+use crate::erased_values::{ErasedMessage, ErasedValue};
+use crate::fact::Leadership;
 use crate::id::NodeId;
 use crate::time::Time;
 use std::cell::{Cell, RefCell};

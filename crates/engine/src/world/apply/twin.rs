@@ -1,7 +1,7 @@
 //! Applies the effects of a node's [twin](crate::world::twins). Its messages and replies leave as the node's own. Its timers and
 //! records stay apart from the original's, and monitors and checks get none of its reports.
 
-use crate::actor::{Actor, Timer};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::collections::ChunkSet;
 use crate::context::Effect;
@@ -11,6 +11,7 @@ use crate::random::Draw;
 use crate::schedule::Schedule;
 use crate::script::NodeDraw;
 use crate::time::Nanos;
+use crate::timers::Timer;
 use crate::world::twins::Side;
 use crate::world::{ReplyBody, World};
 

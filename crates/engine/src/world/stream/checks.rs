@@ -3,10 +3,11 @@
 
 use super::WorldEvent;
 use crate::actions::{CostEvent, Input};
-use crate::actor::{Actor, Timer};
+use crate::actor::Actor;
 use crate::ledger::Observer;
 use crate::monitor::Monitor;
 use crate::schedule::Schedule;
+use crate::timers::Timer;
 use crate::world::World;
 use crate::world::actions::step;
 use crate::world::costs::audit;

@@ -1,8 +1,9 @@
 //! Reports events to the [`Gatherer`], if the run has queries about them, and to the sampler of a monitored run.
 
 use super::{StatusChange, WorldEvent};
-use crate::actor::{Actor, Fact as _};
+use crate::actor::Actor;
 use crate::events::{EventValues, Gatherer, Occurrence};
+use crate::fact::Fact as _;
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
 use crate::time::Time;

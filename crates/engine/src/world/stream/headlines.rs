@@ -1,12 +1,14 @@
 //! Reports events to the [`HeadlineMeter`], if the run has one.
 
 use super::{Content, StatusChange, WorldEvent};
-use crate::actor::{Actor, Fact as _};
+use crate::actor::Actor;
 use crate::chain::{Chain, Work};
+use crate::fact::Fact as _;
 use crate::fault::Fault;
 use crate::headlines::{HeadlineMeter, Headlines};
 use crate::id::OpId;
-use crate::ledger::{LinkClass, Observer};
+use crate::ledger::Observer;
+use crate::link::LinkClass;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
 use crate::time::Time;

@@ -2,11 +2,14 @@
 
 use super::{Content, ReplicaReport, Sent, StatusChange, WorldEvent};
 use crate::activations::EndedActivations;
-use crate::actor::{Actor, Message, Timer, TimerRole};
+use crate::actor::{Actor, TimerRole};
 use crate::event_log::{LogEntry, MessageBody};
 use crate::id::{NodeId, UpdateId};
-use crate::ledger::{LinkClass, Observer};
+use crate::ledger::Observer;
+use crate::link::LinkClass;
+use crate::message::Message;
 use crate::schedule::Schedule;
+use crate::timers::Timer;
 use crate::trace::{MessageContent, MessageHeader, StateSummary, TraceEventKind};
 use crate::world::World;
 use crate::world::deliver::continuation_number;

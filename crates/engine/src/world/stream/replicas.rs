@@ -4,8 +4,9 @@ use super::{ReplicaReport, StatusChange, WorldEvent};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
-use crate::monitor::{PropertyViolation, UNIQUE_UPDATES};
+use crate::monitor::UNIQUE_UPDATES;
 use crate::schedule::Schedule;
+use crate::violation::PropertyViolation;
 use crate::world::World;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {

@@ -5,7 +5,8 @@ use super::actor::Server;
 use super::message::Version;
 use quorate::objects::register::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 #[derive(Default)]
 pub(super) struct Anomalies {

@@ -5,7 +5,7 @@ use super::config::Configuration;
 use super::log::{Entries, Entry, Index, Position, Term};
 use quorate::machine::Machine;
 use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::event_log::Datum;
+use quorate_engine::datum::Datum;
 use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{NodeId, SharedContent, Sink, Wire};
 use std::collections::BTreeSet;

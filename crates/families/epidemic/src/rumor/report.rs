@@ -12,7 +12,7 @@ use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate_check::register;
 use quorate_engine::omissions::Omission;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use serde_json::{Value, json};
 
 /// The maximum number of rumors that the report lists individually.

@@ -2,7 +2,7 @@
 
 use quorate::liveness::{is_hindered_until_end, unless_delayed};
 use quorate::prelude::*;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::format_duration;
 

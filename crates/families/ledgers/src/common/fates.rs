@@ -3,7 +3,8 @@
 use super::{BlockId, Conditions, Transaction};
 use quorate::measurements::ratio;
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 pub(crate) const CONFIRMED_ANSWERS: CheckInfo =
     CheckInfo::new("confirmed-answers", "an honest node answers a client only after the client's transaction is confirmed");

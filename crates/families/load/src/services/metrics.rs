@@ -5,7 +5,7 @@ use super::messages::Event;
 use super::options::{Service, Settings};
 use quorate::measurements::ratio;
 use quorate::prelude::*;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{SECOND, format_duration, seconds};
 
 const PERIODS: usize = 10;

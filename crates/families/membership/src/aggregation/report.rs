@@ -9,7 +9,8 @@ use quorate::measurements::limits::since_last_fault;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 
 pub(super) const ACCURATE: CheckInfo = CheckInfo::new(

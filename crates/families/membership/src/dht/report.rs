@@ -5,7 +5,8 @@ use crate::conditions::{Answered, Conditions, Period, Suspicion, answered};
 use quorate::measurements::limits::since_last_fault;
 use quorate::measurements::mean_of;
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 
 pub(crate) const LOOKUPS_CORRECT: CheckInfo = CheckInfo::new(

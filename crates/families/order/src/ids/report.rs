@@ -8,7 +8,7 @@ use super::snowflake;
 use quorate::measurements::{count_sent, ratio};
 use quorate::prelude::*;
 use quorate_engine::ledger::Ledger;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 

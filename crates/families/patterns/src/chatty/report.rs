@@ -6,7 +6,8 @@ use crate::sums::Request;
 use quorate::measurements::units::without_repairs;
 use quorate::measurements::{count_sent, metrics_as_json, sent_counts_as_json};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use serde_json::json;
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -9,7 +9,8 @@ use quorate::measurements::units::without_repairs;
 use quorate::measurements::{count_sent, mean, metrics_as_json, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 

@@ -8,7 +8,8 @@ use quorate::measurements::{count_sent, metrics_as_json, sent_counts_as_json};
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 

@@ -8,7 +8,8 @@ use quorate::measurements::limits::after_last_fault;
 use quorate::measurements::{mean, ratio};
 use quorate::objects::register::Request;
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::seconds;
 
 #[metrics(pub(crate) METRICS)]

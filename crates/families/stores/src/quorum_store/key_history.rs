@@ -4,7 +4,8 @@
 use super::actor::Node;
 use super::object::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use std::fmt;
 
 /// The position of an invocation or a response among all of a run. Unlike a time, it also orders the events of one instant.

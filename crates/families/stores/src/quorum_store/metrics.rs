@@ -9,7 +9,7 @@ use crate::staleness;
 use quorate::measurements::{defined_metrics, mean, mean_of};
 use quorate::prelude::*;
 use quorate_check::history::History;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::seconds;
 
 /// The mean and two percentiles of a duration.

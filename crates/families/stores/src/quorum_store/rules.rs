@@ -9,9 +9,9 @@ use crate::conditions::{has_operation, links_carry_long_messages};
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom, is_on};
 use quorate::prelude::*;
-use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
+use quorate_engine::spread::Spread;
 
 pub(super) fn declare(rules: &mut OptionRules) {
     rules.include::<Settings>();

@@ -6,7 +6,8 @@ use super::object::Response;
 use super::specification::{Replay, Write};
 use crate::log_audit::{Audited, ensure};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 
 pub(super) fn answers_true(run: &RunView<'_, Node>, outcome: &Outcome, replay: &Replay<'_>) -> Audited {
     edits_match(run, outcome, replay)?;

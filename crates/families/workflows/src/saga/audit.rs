@@ -6,7 +6,8 @@ use super::progress::Phase;
 use super::steps::{Action, Step, Steps};
 use crate::service::verdicts::{first_down, unfinished};
 use quorate::prelude::*;
-use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::OperationOutcome;
 
 #[derive(Clone, Default)]
 pub(super) struct Saga {

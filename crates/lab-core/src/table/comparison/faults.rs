@@ -9,7 +9,7 @@ use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::find_check;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::workload::Access;
 use quorate_harness::registry::{ClientOperation, Protocol};
 use quorate_run::measure::RunRow;

@@ -5,7 +5,7 @@ use super::subject::{ConvergenceStart, Part, Source};
 use super::words::{kind_name, kind_words};
 use super::{Bill, Total};
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{SECOND, format_duration, seconds};
 use quorate_engine::waits::{Awaited, Delay};
 use quorate_engine::{NodeId, OpId, Time};

@@ -1,8 +1,7 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
 use crate::run::{OperationLatencies, OverloadSign, RunReport, RunSummary, Unanswered, WindowedRun, busiest_queue};
-use quorate_engine::meter::{MeteredLoad, QueueLoad};
-use quorate_engine::network::inbound::InboundQueue;
+use quorate_engine::meter::{InboundQueue, MeteredLoad, QueueLoad};
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics::Trait;
 use quorate_scenario::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};

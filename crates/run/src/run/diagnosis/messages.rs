@@ -5,7 +5,7 @@ use super::timeouts::RoundTrip;
 use super::{Diagnosis, Symptom, has_faults};
 use crate::run::{MessageAccount, RunReport};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;

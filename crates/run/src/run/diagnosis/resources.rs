@@ -7,7 +7,7 @@ use quorate_engine::NodeId;
 use quorate_engine::NodeSet;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::network::inbound::InboundQueue;
+use quorate_engine::meter::InboundQueue;
 use quorate_engine::setup::HostGroup;
 use quorate_engine::time::{Nanos, seconds};
 use quorate_harness::options::Tuning;

@@ -6,7 +6,7 @@ use crate::run::RunReport;
 use quorate_engine::Nanos;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::histogram::Histogram;
-use quorate_engine::ledger::DropCause;
+use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::options::Tuning;
 use quorate_scenario::expect::RunResults;

@@ -2,13 +2,17 @@
 
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, RANDOM_DURATION, TEXT, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD};
+use super::{
+    FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD,
+};
 use crate::plan::{Ci, Plan};
 use crate::text::explore::UNSET;
-use quorate_engine::explore::Exploration;
 use crate::text::{clocks, disks, protocol};
-use quorate_engine::{clock::Spread, meter::WindowMargins, monitoring::AlertRule};
+use quorate_engine::explore::Exploration;
+use quorate_engine::meter::WindowMargins;
+use quorate_engine::monitoring::AlertRule;
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander};
+use quorate_engine::spread::Spread;
 use quorate_engine::time::format_signed_duration;
 
 /// The top-level keys of a scenario.
@@ -113,22 +117,39 @@ pub(crate) const CLOCKS: Section<ClockGroup> = section![
     ; reads_after: ("bound", "jumps"); writes_after: ("bound", "jumps")
 ];
 
-const WANDER: Codec<Wander> = record!("{ ppm = 5, period = \"1h\" }", Wander {
-    amplitude_ppb: required("ppm", codec(types::NUMBER, clocks::parse_wander_ppb, |ppb| clocks::ppm_json(*ppb)),
-        "Largest change of the drift in either direction, in parts per million."),
-    period: required("period", Codec { read: clocks::parse_wander_period, ..DURATION },
-        "Time from one maximum to the next. Each clock starts at a random phase."),
-});
+const WANDER: Codec<Wander> = record!(
+    "{ ppm = 5, period = \"1h\" }",
+    Wander {
+        amplitude_ppb: required(
+            "ppm",
+            codec(types::NUMBER, clocks::parse_wander_ppb, |ppb| clocks::ppm_json(*ppb)),
+            "Largest change of the drift in either direction, in parts per million."
+        ),
+        period: required(
+            "period",
+            Codec { read: clocks::parse_wander_period, ..DURATION },
+            "Time from one maximum to the next. Each clock starts at a random phase."
+        ),
+    }
+);
 const JUMPS: Codec<ClockJumps> = record!("{ every = \"10m\", by = \"200ms\" }", ClockJumps {
     every: required("every", RANDOM_DURATION, "Time between two jumps."),
     by_ns: required("by", Codec { read: clocks::parse_jump_spread, ..OFFSET }, "Size of a jump."),
 }, check: clocks::check_jumps);
 
-pub(crate) const OFFSET: Codec<Spread> = codec(types::DURATION_SPREAD, |value| clocks::parse_spread(value, &clocks::OFFSET),
-    |spread| clocks::spread_json(spread, |ns| format_signed_duration(ns).into())).or_table(SPREAD);
+pub(crate) const OFFSET: Codec<Spread> = codec(
+    types::DURATION_SPREAD,
+    |value| clocks::parse_spread(value, &clocks::OFFSET),
+    |spread| clocks::spread_json(spread, |ns| format_signed_duration(ns).into()),
+)
+.or_table(SPREAD);
 /// Scenarios write parts per million, and the engine takes parts per billion.
-pub(crate) const DRIFT: Codec<Spread> = codec(types::NUMBER_SPREAD, |value| clocks::parse_spread(value, &clocks::DRIFT),
-    |spread| clocks::spread_json(spread, clocks::ppm_json)).or_table(SPREAD);
+pub(crate) const DRIFT: Codec<Spread> = codec(
+    types::NUMBER_SPREAD,
+    |value| clocks::parse_spread(value, &clocks::DRIFT),
+    |spread| clocks::spread_json(spread, clocks::ppm_json),
+)
+.or_table(SPREAD);
 
 /// The distributions of a clock offset or drift. A constant can also be written as a plain value.
 const SPREAD: &[Key] = &[
@@ -140,11 +161,18 @@ const NORMAL: &[Key] =
     &[key("mean", types::VALUE, "The mean.").required(), key("stddev", types::VALUE, "The standard deviation.").required()];
 
 const DRAW: &[Key] = &[
-    key("only", types::DRAWN_KEYS,
-        "The keys to draw. A table such as \"workload\" stands for its keys, and \"durations\" for the options that take one. A key that is named in full is drawn even if it is a choice that the scenario makes. Default: all."),
+    key(
+        "only",
+        types::DRAWN_KEYS,
+        "The keys to draw. A table such as \"workload\" stands for its keys, and \"durations\" for the options that take one. A key that is named in full is drawn even if it is a choice that the scenario makes. Default: all.",
+    ),
     key("except", types::DRAWN_KEYS, "The keys that keep their values, written like those of `only`. Default: none."),
-    key("among", types::table("{ \"network.loss\" = [0.01, 0.1] }"),
-        "The values to draw from for any further keys, each as \"KEY\" = [VALUE, …].").with_shape(ValueShape::Names),
+    key(
+        "among",
+        types::table("{ \"network.loss\" = [0.01, 0.1] }"),
+        "The values to draw from for any further keys, each as \"KEY\" = [VALUE, …].",
+    )
+    .with_shape(ValueShape::Names),
 ];
 
 pub(crate) const WINDOW: Section<WindowMargins> = section![
@@ -153,8 +181,12 @@ pub(crate) const WINDOW: Section<WindowMargins> = section![
 ];
 
 const EXPERIMENT: &[Key] = &[
-    key("vary", types::table("{ nodes = [3, 5, 9] }"),
-        "The values of each varied key, as with --vary: a list, or a range such as \"0..0.4 step 0.1\".").with_shape(ValueShape::Names),
+    key(
+        "vary",
+        types::table("{ nodes = [3, 5, 9] }"),
+        "The values of each varied key, as with --vary: a list, or a range such as \"0..0.4 step 0.1\".",
+    )
+    .with_shape(ValueShape::Names),
     key("columns", types::MEASURES, "The measures to tabulate and to plot, as with --columns."),
 ];
 
@@ -191,8 +223,9 @@ pub const EXPLORE: Section<Exploration> = section![
     ; reads_after: ("restarts", "final-states"); writes_after: ("restarts", "final-states")
 ];
 
-pub(crate) const CI_POINTS: Declared<u32> = defaulted!("points", integer!(0..=1_000_000_u32), 0,
-    "The points that `check` awards if the whole scenario holds.").hiding_default();
+pub(crate) const CI_POINTS: Declared<u32> =
+    defaulted!("points", integer!(0..=1_000_000_u32), 0, "The points that `check` awards if the whole scenario holds.")
+        .hiding_default();
 
 pub(crate) const CI: Section<Ci> = section![
     defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run. Without this key, a bound on a quantile or a rate, and `check --against`, may run more.") => .seeds,

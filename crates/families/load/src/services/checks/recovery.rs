@@ -15,7 +15,8 @@ use crate::services::metrics::RECOVERY_TIME;
 use quorate::judge::FALSE_ALARM_RATE;
 use quorate::prelude::*;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::outcome::{OperationStatus, Outcome};
+use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{format_duration, seconds};
 
 /// Fewer operations after a failure do not show that the system has recovered.

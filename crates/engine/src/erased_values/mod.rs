@@ -1,10 +1,13 @@
 //! Type-erased messages, log records, requests, responses, facts and timers: their concrete types are known only at run time.
 
-use super::stored::{CloneStored, Stored, is_stored_inline, store};
-use crate::actor::{Fact, Leadership, Message, MessageKind, Timer};
-use crate::event_log::Datum;
+mod stored;
+
+use crate::datum::Datum;
+use crate::erased_values::stored::{CloneStored, Stored, is_stored_inline, store};
+use crate::fact::{Fact, Leadership};
+use crate::message::{Message, MessageKind};
 use crate::signature::Forger;
-use crate::timers::TimerSlot;
+use crate::timers::{Timer, TimerSlot};
 use crate::wire::{FieldVisitor, Sink, Wire};
 use std::any::Any;
 use std::fmt::{self, Debug, Formatter};
@@ -14,7 +17,7 @@ use std::rc::Rc;
 const TYPE_MISMATCH: &str = "an erased value must be downcast to the type from which it was created";
 
 /// `Eq` and `Hash` for trait objects.
-pub(super) trait Comparable: Any {
+pub(crate) trait Comparable: Any {
     fn equals(&self, other: &dyn Any) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
 }
@@ -34,7 +37,7 @@ macro_rules! compare_by_value {
     ($($erased:ty),*) => {$(
         impl PartialEq for $erased {
             fn eq(&self, other: &Self) -> bool {
-                $crate::erased::values::Comparable::equals(&*self.0, &*other.0)
+                $crate::erased_values::Comparable::equals(&*self.0, &*other.0)
             }
         }
 
@@ -42,21 +45,21 @@ macro_rules! compare_by_value {
 
         impl std::hash::Hash for $erased {
             fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
-                $crate::erased::values::Comparable::hash_into(&*self.0, hasher);
+                $crate::erased_values::Comparable::hash_into(&*self.0, hasher);
             }
         }
     )*};
 }
-pub(super) use compare_by_value;
+pub(crate) use compare_by_value;
 
 #[inline]
-pub(super) fn downcast_ref<T: Any>(value: &dyn Any) -> &T {
+pub(crate) fn downcast_ref<T: Any>(value: &dyn Any) -> &T {
     value.downcast_ref().expect(TYPE_MISMATCH)
 }
 
 /// Takes the value out of `shared`, or clones the value if it has other owners.
 #[inline]
-pub(super) fn downcast<T: Any + Clone>(shared: Rc<dyn Any>) -> T {
+pub(crate) fn downcast<T: Any + Clone>(shared: Rc<dyn Any>) -> T {
     Rc::unwrap_or_clone(shared.downcast().expect(TYPE_MISMATCH))
 }
 
@@ -72,12 +75,12 @@ macro_rules! store_by_value {
 
         impl $erased {
             #[inline]
-            pub(super) fn get<T: Any>(&self) -> &T {
+            pub(crate) fn get<T: Any>(&self) -> &T {
                 downcast_ref(&*self.0)
             }
 
             #[inline]
-            pub(super) fn into_inner<T: Any + Clone>(self) -> T {
+            pub(crate) fn into_inner<T: Any + Clone>(self) -> T {
                 if const { is_stored_inline::<T>() } {
                     return self.get::<T>().clone();
                 }
@@ -101,7 +104,7 @@ fn clone_inline<T: Clone>(value: &T) -> T {
 }
 
 /// [`Wire`] for trait objects. The length and the digest have their own methods, to avoid an indirect call per encoded field.
-pub(super) trait WireValue: Comparable + Debug {
+pub(crate) trait WireValue: Comparable + Debug {
     fn clone_value(&self) -> Stored<dyn WireValue>;
     fn encode_into(&self, sink: &mut dyn Sink);
     fn encoded_len(&self) -> u64;
@@ -164,7 +167,7 @@ impl Sink for DynSink<'_> {
 pub(crate) struct ErasedValue(Stored<dyn WireValue>);
 
 impl ErasedValue {
-    pub(super) fn new<T: WireValue>(value: T) -> ErasedValue {
+    pub(crate) fn new<T: WireValue>(value: T) -> ErasedValue {
         ErasedValue(store!(value: T))
     }
 }
@@ -306,7 +309,7 @@ impl<F: Fact> FactValue for F {
 pub(crate) struct ErasedFact(Stored<dyn FactValue>);
 
 impl ErasedFact {
-    pub(super) fn new<F: Fact>(fact: F) -> ErasedFact {
+    pub(crate) fn new<F: Fact>(fact: F) -> ErasedFact {
         ErasedFact(store!(fact: F))
     }
 }
@@ -357,7 +360,7 @@ debug_by_value!(ErasedValue, ErasedMessage, ErasedFact);
 
 /// The index of a timer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct ErasedTimer(pub(super) usize);
+pub(crate) struct ErasedTimer(pub(crate) usize);
 
 impl Timer for ErasedTimer {
     type Slots = Vec<TimerSlot>;

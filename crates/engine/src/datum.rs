@@ -54,7 +54,7 @@ impl Datum {
 pub struct LazyDatum(Rc<dyn Fn() -> Datum>);
 
 impl LazyDatum {
-    pub(super) fn new<T: 'static>(value: T, read: fn(&T) -> Datum) -> LazyDatum {
+    pub(crate) fn new<T: 'static>(value: T, read: fn(&T) -> Datum) -> LazyDatum {
         LazyDatum(Rc::new(move || read(&value)))
     }
 

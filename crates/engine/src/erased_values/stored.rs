@@ -9,30 +9,30 @@ use std::rc::Rc;
 type InlineSpace = [u64; 5];
 
 /// A trait object of type `D`.
-pub(super) enum Stored<D: ?Sized> {
+pub(crate) enum Stored<D: ?Sized> {
     Inline(SmallBox<D, InlineSpace>),
     Shared(Rc<D>),
 }
 
 /// A value that needs no drop owns no memory, so cloning it costs no more than sharing it.
-pub(super) const fn is_stored_inline<T>() -> bool {
+pub(crate) const fn is_stored_inline<T>() -> bool {
     !std::mem::needs_drop::<T>() && size_of::<T>() <= size_of::<InlineSpace>() && align_of::<T>() <= align_of::<InlineSpace>()
 }
 
 /// Stores a value of the given type. This is a macro, because a function cannot be generic over the coercion to a trait object.
 macro_rules! store {
     ($value:ident: $type:ty) => {
-        if const { $crate::erased::stored::is_stored_inline::<$type>() } {
+        if const { $crate::erased_values::stored::is_stored_inline::<$type>() } {
             Stored::Inline(smallbox::smallbox!($value))
         } else {
             Stored::Shared(std::rc::Rc::new($value))
         }
     };
 }
-pub(super) use store;
+pub(crate) use store;
 
 /// `Clone` for a trait object.
-pub(super) trait CloneStored {
+pub(crate) trait CloneStored {
     fn clone_stored(&self) -> Stored<Self>;
 }
 

@@ -1,8 +1,8 @@
 //! Reads the fields of a fact for `#[derive(Fact)]`, which must accept fields of any type. In `(&&&&&FactField(value)).read_field()`,
 //! the compiler removes references until an implementation applies, so it takes the first of this file that fits the type.
 
-use super::Datum;
-use crate::actor::Fact;
+use crate::datum::Datum;
+use crate::fact::Fact;
 use crate::time::Time;
 use crate::wire::Wire;
 use std::fmt::Debug;

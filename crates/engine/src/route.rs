@@ -1,8 +1,8 @@
 //! A fault acts on a relayed message in one of two ways. If it names links on the route, it acts on each of those hops. If it names
 //! only the sender and the recipient, it acts once, on the last hop.
 
-use super::Endpoints;
 use crate::id::NodeId;
+use crate::link::Endpoints;
 
 /// The way that a relayed message has come.
 #[derive(Clone, Debug)]
