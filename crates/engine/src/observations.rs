@@ -137,7 +137,7 @@ pub struct Observations {
     /// Those of the running handler, until it publishes its digest.
     pub(crate) sightings: Vec<crate::convergence::blur::Sighting>,
     /// Those that the running handler has reported, until its next fact.
-    pub(crate) voters: Option<crate::leaders::Voters>,
+    pub(crate) voters: Option<crate::leader_quorum::Voters>,
     pub(crate) counters: crate::counters::Counters,
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,

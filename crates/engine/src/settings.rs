@@ -1,22 +1,22 @@
 //! The parts of a [`Setup`](crate::setup::Setup) that have a default.
 
 use crate::branch::Branch;
-use crate::events::{EventQueries, Query};
-use crate::explore::Exploration;
+use crate::event_queries::{EventQueries, Query};
+use crate::exploration::Exploration;
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
 use crate::latency::RandomDuration;
-use crate::leaders::LeaderQuorum;
+use crate::leader_quorum::LeaderQuorum;
 use crate::meter::{MeteredPeriod, WindowMargins};
-use crate::monitoring::Monitoring;
+use crate::monitoring_settings::Monitoring;
 use crate::named_steps::NamedStep;
 use crate::nemesis::ReactiveNemesis;
 use crate::roles::Roles;
 use crate::script::Outcomes;
 use crate::state::initial::Initial;
 use crate::state::log::StateDetail;
+use crate::storm_limits::TimerStormLimits;
 use crate::time::{Nanos, Time};
-use crate::timer_storm::TimerStormLimits;
 use crate::wire::ValueSize;
 use crate::workload::{LoadModel, Population, RequestTrace};
 use std::collections::BTreeMap;

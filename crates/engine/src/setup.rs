@@ -2,11 +2,12 @@
 //! scenario files and reports errors with their positions.
 
 pub use crate::branch::Branch;
+use crate::clock_draws::configured_drift;
 use crate::fault::{BurstLoss, Corruption, ScheduledFault};
 pub use crate::host_group::{HostGroup, KindService, OverflowPolicy, TimePerByte};
 use crate::id::{NodeId, NodeSet};
 use crate::latency::{Distribution, RandomDuration};
-use crate::network::LinkTables;
+use crate::link_tables::LinkTables;
 use crate::random::{Probability, Purpose, RandomStreams};
 use crate::script::Script;
 pub use crate::settings::Settings;
@@ -14,7 +15,6 @@ use crate::spread::Spread;
 use crate::time::{Nanos, Time};
 use crate::topology::Topology;
 pub use crate::workload::{PlannedOperation, Population, Workload};
-use crate::world::configured_drift;
 use std::sync::Arc;
 
 /// The simulated system and the events planned for it.

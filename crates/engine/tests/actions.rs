@@ -1,7 +1,8 @@
 //! Tests the checks of actions on both engines and in exhaustive search, with a protocol whose requests are its effects.
 
 use quorate_engine::actions::{DURABLE_PROMISES, Input, Invariant, LEADER_ACTIONS, PromiseResult, Reply, Step, require_durable};
-use quorate_engine::explore::{SearchBounds, explore};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::explore;
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{PlannedOperation, Setup, Workload};

@@ -5,8 +5,8 @@ use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::{CutShort, Outcome};
 use quorate_engine::setup::{PlannedOperation, Setup};
 use quorate_engine::simulate::Simulation;
+use quorate_engine::storm_limits::TimerStormLimits;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
-use quorate_engine::timer_storm::TimerStormLimits;
 use quorate_engine::{Actor, Context, Message, MessageKind, NodeId, OpId, Sink, Timer, TimerSlot, Wire};
 
 const LIMITS: TimerStormLimits = TimerStormLimits { events: 2_000, remaining_events: 4_000, ..TimerStormLimits::COMPILED };

@@ -484,7 +484,7 @@ fn a_replay_ends_where_the_run_did() {
 
 #[test]
 fn exploration_is_silent_on_the_right_and_finds_a_shortest_path_to_the_wrong() {
-    let bounds = explore::SearchBounds { depth: 7, states: 1_000_000, losses: 1, duplications: 0, crashes: 1 };
+    let bounds = exploration::SearchBounds { depth: 7, states: 1_000_000, losses: 1, duplications: 0, crashes: 1 };
     let small = setup(2);
     let clean = explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &bounds);
     assert!(clean.complete && clean.violation.is_none() && clean.states > 300, "{clean:?}");
@@ -496,6 +496,6 @@ fn exploration_is_silent_on_the_right_and_finds_a_shortest_path_to_the_wrong() {
     assert_eq!(explore::follow::<Flood>(&small, &Flaw::Echoes, vec![ask(0, 0)], &path), Some(violation));
     assert_eq!(explore::follow::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &path[..3]), None);
     let stopped =
-        explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &explore::SearchBounds { states: 50, ..bounds });
+        explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &exploration::SearchBounds { states: 50, ..bounds });
     assert!(!stopped.complete, "a search that ran out of states proves nothing");
 }

@@ -5,28 +5,26 @@
 //! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
-use crate::given_values;
-use crate::initial;
 use crate::judge::difference::describe_difference;
 use crate::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::objects::Object;
 use crate::options::OptionError;
 pub use crate::options::unknown_variant;
 use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
-use crate::{history, judge, liveness, observed, roles};
-use quorate_check::history::History;
-use quorate_check::history::Model;
+use crate::{given_values, history, initial, judge, liveness, observed, roles};
+use quorate_check::history::{History, Model};
 use quorate_check::{Verdict, eventual};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
-use quorate_engine::explore::{SearchBounds, SearchResult};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::SearchResult;
 use quorate_engine::finding::Status;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
 use quorate_engine::simulate::{Run, Simulation};
-use quorate_engine::timer_storm::TimerStormLimits;
+use quorate_engine::storm_limits::TimerStormLimits;
 use quorate_engine::trace::{OperationTexts, Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{Actor, Monitor, NodeId, NodeSet};

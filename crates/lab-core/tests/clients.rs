@@ -1,7 +1,7 @@
 //! Tests `[[workload.clients]]` (client populations): parsing, unsupported operations, and operation counts in reports.
 
 use crate::common::{assert_round_trips, parse_scenario, parse_valid};
-use quorate_engine::explore::SearchBounds;
+use quorate_engine::exploration::SearchBounds;
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;

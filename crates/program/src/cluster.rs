@@ -20,7 +20,7 @@ use crate::records::Records;
 use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::events::{EventSource, Query};
+use quorate_engine::event_queries::{EventSource, Query};
 use quorate_engine::fault::{Fault, TriggerEvent};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::Setup;

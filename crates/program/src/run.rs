@@ -17,7 +17,7 @@ use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs}
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::Violation;
-use quorate_engine::events::{EventSource, Query};
+use quorate_engine::event_queries::{EventSource, Query};
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};

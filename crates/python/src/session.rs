@@ -13,7 +13,7 @@ use crate::timers::TimerNames;
 use crate::value::{Collection, Value};
 use crate::worker::{Access, Silence, Worker, frame_ending_with, frame_of};
 use quorate_engine::collections::{ChunkMap, HashMap};
-use quorate_engine::explore::SupervisorRef;
+use quorate_engine::exploration::SupervisorRef;
 use quorate_engine::time::{SECOND, format_duration};
 use quorate_engine::{NodeId, OpId, PropertyViolation, Time, UpdateId};
 use quorate_harness::hosted::PYTHON_CONDUCT;

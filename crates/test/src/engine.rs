@@ -12,7 +12,9 @@ pub mod disk {
 /// The exhaustive search.
 pub mod explore {
     #[doc(inline)]
-    pub use quorate_engine::explore::{SearchBounds, SearchResult};
+    pub use quorate_engine::exploration::SearchBounds;
+    #[doc(inline)]
+    pub use quorate_engine::explore::SearchResult;
 }
 
 /// Faults, and when they were in effect.

@@ -14,7 +14,7 @@ fn main() -> ExitCode {
 mod tests {
     use super::protocol::PROTOCOL;
     use quorate::ScenarioTest;
-    use quorate_engine::explore::SearchBounds;
+    use quorate_engine::exploration::SearchBounds;
     use quorate_engine::latency::Distribution;
     use quorate_engine::setup::Setup;
     use quorate_engine::time::{MILLISECOND, SECOND};

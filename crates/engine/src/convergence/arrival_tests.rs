@@ -1,7 +1,8 @@
 //! Compares [`Arrivals`] with an oracle that keeps the updates of every replica at every instant.
 
 use super::arrivals::{Arrivals, Input};
-use crate::events::{EventSource, EventValues, Query, Selection};
+use crate::event_queries::{EventSource, Query, Selection};
+use crate::events::EventValues;
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::random::StreamKey;
 use crate::time::Time;

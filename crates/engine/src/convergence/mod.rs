@@ -19,7 +19,8 @@ mod tests;
 mod updates;
 
 use crate::collections::{ChunkMap, ChunkSet};
-use crate::events::{EventValues, Query};
+use crate::event_queries::Query;
+use crate::events::EventValues;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::outcome::OperationOutcome;
 use crate::time::{Nanos, Time};

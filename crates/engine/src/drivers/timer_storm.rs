@@ -6,7 +6,8 @@
 
 use crate::collections::HashMap;
 use crate::id::NodeId;
-use crate::time::{MICROSECOND, Nanos, Time};
+use crate::storm_limits::TimerStormLimits;
+use crate::time::{Nanos, Time};
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -27,26 +28,6 @@ const HANDLERS_PER_NODE_MIN: usize = 4;
 const HANDLERS_PER_NODE_MAX: usize = 4_096;
 /// A run of 1 ns only validates a scenario, and its verdict is discarded.
 const TRIAL_EVENTS: u64 = 1_000;
-
-/// When a chain of timers is a storm. The numbers of events depend on the real time that one takes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct TimerStormLimits {
-    /// The mean time from one timer of the chain to the next.
-    pub interval_max: Nanos,
-    /// The chain has lasted while the run scheduled this many events.
-    pub events: u64,
-    /// At that pace, the rest of the run would take this many.
-    pub remaining_events: u64,
-}
-
-impl TimerStormLimits {
-    /// For protocols in Rust.
-    pub const COMPILED: TimerStormLimits =
-        TimerStormLimits { interval_max: 20 * MICROSECOND, events: 10_000_000, remaining_events: 500_000_000 };
-    /// For code in another process.
-    pub const HOSTED: TimerStormLimits =
-        TimerStormLimits { events: 500_000, remaining_events: 4_000_000, ..TimerStormLimits::COMPILED };
-}
 
 /// A timer of the chain that has ended a run.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! Passes each event of a run to the queries that select it.
 
-use super::query::fault_kind;
-use super::{EventQueries, EventSource, EventStatus, EventValues, NodeFilter, Query, Selection, WaitEnd};
+use super::{EventValues, WaitEnd};
 use crate::convergence::Convergence;
+use crate::event_queries::{EventQueries, EventSource, EventStatus, NodeFilter, Query, Selection, fault_kind};
 use crate::fact::FactKind;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};

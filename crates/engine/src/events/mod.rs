@@ -2,9 +2,7 @@
 //! definitions. Nothing here is generic, and nothing here can change a run.
 
 mod gatherer;
-mod query;
 mod values;
 
 pub(crate) use gatherer::{Gatherer, Occurrence};
-pub use query::{EventQueries, EventSource, EventStatus, NodeFilter, Query, Selection};
 pub use values::{EventValues, MeasuredWait, WaitEnd};

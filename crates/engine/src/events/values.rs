@@ -18,7 +18,7 @@ pub struct EventValues {
     pub waits: Option<Vec<MeasuredWait>>,
     /// If the selection includes the operations without an answer: for latencies all that it selects, and for a count the open ones.
     pub operations: Vec<OpId>,
-    /// The answer to [`Query::States`](super::Query::States).
+    /// The answer to [`Query::States`](crate::event_queries::Query::States).
     pub states: Snapshot,
 }
 

@@ -3,7 +3,7 @@
 use super::connectivity::Connectivity;
 use crate::fact::Leadership;
 use crate::id::NodeId;
-use crate::leaders::{LeaderQuorum, Voters};
+use crate::leader_quorum::{LeaderQuorum, Voters};
 use crate::time::Time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -21,7 +21,7 @@ use crate::cuts::{as_cut, dead_links, reverse_cut};
 use crate::fact::Leadership;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
-use crate::leaders::Voters;
+use crate::leader_quorum::Voters;
 use crate::message::MessageKind;
 use crate::operation_status::OperationStatus;
 use crate::outcome::OperationOutcome;

@@ -5,12 +5,12 @@
 use super::admission::{AdmittedEffect, AdmittedFault};
 use super::planned_fault::{Aspect, DiskDamage, NodeState};
 use super::{Absence, FAULT_KINDS_MAX, NemesisContext};
+use crate::clock_draws::configured_drift;
 use crate::collections::ChunkMap;
 use crate::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector};
 use crate::id::{NodeId, NodeSet};
 use crate::random::{Purpose, RandomStreams, StreamKey};
 use crate::time::Time;
-use crate::world::configured_drift;
 
 /// Returns the scheduled faults in order of time.
 pub(super) fn build(intervals: &[AdmittedFault], context: &NemesisContext<'_>, seed: u64) -> Vec<ScheduledFault> {

@@ -1,11 +1,11 @@
 //! Degradations: faults that temporarily add loss, delay, duplication, reordering or corruption to some links. A `draw` is the
 //! random number from which all of a message's random outcomes are derived.
 
-use super::rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use crate::activations::{Activations, EndedActivations};
 use crate::fault::Degradation;
 use crate::latency::Sampler;
 use crate::link::{DropCause, Endpoints, Transit, TransitCorruption};
+use crate::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use crate::random::{lane, mix};
 use crate::route::{LinkFault, Route};
 use crate::time::Time;

@@ -1,5 +1,5 @@
 //! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
-//! queues, the link's own `rules`, and the `degradations` that faults have added. A link that keeps the `order` of messages
+//! queues, the link's own `link_rules`, and the `degradations` that faults have added. A link that keeps the `order` of messages
 //! may then delay it further, and so may the [`inbound`] queues.
 //!
 //! Each message has one random number, its `draw`. Further independent values are derived from the draw and an index, called
@@ -8,9 +8,7 @@
 mod degradations;
 pub mod inbound;
 mod order;
-mod overlay;
 mod queues;
-mod rules;
 mod sites;
 
 use crate::activations::EndedActivations;
@@ -20,12 +18,15 @@ use crate::histogram::WaitTimes;
 use crate::id::NodeId;
 use crate::latency::{RandomDuration, Sampler};
 use crate::link::{DropCause, Endpoints, LinkClass, Transit, TransitCorruption};
+use crate::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules, MessageEffects};
+use crate::link_tables::LinkKind;
 use crate::message::MessageKind;
 use crate::meter::Meter;
 use crate::random::lane;
 use crate::route::Route;
 use crate::setup::{self, NetworkChange, Packets, Routing, Setup};
 use crate::time::{Nanos, Time};
+use crate::topology::overlay::TopologyOverlay;
 use crate::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Topology};
 use crate::wire::{ValueSize, Wire};
 use crate::workload::RecordedCosts;
@@ -33,13 +34,11 @@ pub(crate) use degradations::DegradationStats;
 use degradations::{Degradations, Hop};
 use inbound::InboundQueues;
 use order::LinkOrder;
-pub(crate) use overlay::TopologyOverlay;
 use queues::Queues;
-use rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use sites::Sites;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-/// The lane used when a client's message travels between the home and another replica. [`rules`] defines the other lanes.
+/// The lane used when a client's message travels between the home and another replica. [`crate::link_rules`] defines the other lanes.
 const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
 const KIND_DELAY_LANE: u32 = 12;
 
@@ -75,41 +74,6 @@ pub(crate) struct Links {
     /// A copy of [`setup::Settings::value_size`], for messages with recorded sizes.
     configured_value_size: ValueSize,
     pub(crate) recorded: RecordedCosts,
-}
-
-/// Caches the links' sampling tables across runs. A cloud latency matrix has many links, and building one table costs as much as
-/// simulating thousands of events.
-#[derive(Clone, Default, Debug)]
-pub struct LinkTables(Arc<OnceLock<CachedTables>>);
-
-/// The links for which the tables were built, and the tables.
-type CachedTables = (Vec<setup::Link>, Arc<[LinkKind]>);
-
-impl LinkTables {
-    /// Returns the cached tables if they were built for `links`, and builds new tables otherwise.
-    fn get_or_build(&self, links: &[setup::Link]) -> Arc<[LinkKind]> {
-        let build = || links.iter().map(LinkKind::new).collect();
-        let (cached_links, kinds) = self.0.get_or_init(|| (links.to_vec(), build()));
-        // The links of a cloned setup may have been changed after the cache was filled.
-        if cached_links == links { kinds.clone() } else { build() }
-    }
-}
-
-/// The cached tables do not affect the comparison of setups.
-impl PartialEq for LinkTables {
-    fn eq(&self, _: &LinkTables) -> bool {
-        true
-    }
-}
-
-/// A link definition from the setup, with its samplers built.
-#[derive(Clone, Debug)]
-struct LinkKind {
-    class: LinkClass,
-    delay: Sampler,
-    rules: LinkRules,
-    packets: Option<Packets>,
-    bandwidth: Option<setup::Bandwidth>,
 }
 
 /// A shortcut for the common case: a message between replicas that the link delays but does not otherwise affect.
@@ -322,7 +286,7 @@ impl Links {
         };
         let loss_trials = kind.packets.filter(|_| self.loses_packets).map_or(1, |packets| packets.count_in(bytes));
         let effects = match now >= self.lossless_from && !kind.rules.loses_all() {
-            true => rules::MessageEffects::default(),
+            true => MessageEffects::default(),
             false => kind.rules.apply(from, to, draw, loss_trials, &mut self.burst_states).ok_or(DropCause::Loss)?,
         };
         let mut transit = Transit {
@@ -443,16 +407,6 @@ impl Links {
 }
 
 impl LinkKind {
-    fn new(link: &setup::Link) -> LinkKind {
-        LinkKind {
-            class: LinkClass::of(link.class),
-            delay: Sampler::new(&link.latency),
-            rules: LinkRules::of_link(link),
-            packets: link.packets,
-            bandwidth: link.bandwidth,
-        }
-    }
-
     fn fast_path(&self) -> Option<FastPath> {
         let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
         let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();

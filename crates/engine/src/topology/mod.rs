@@ -14,6 +14,7 @@
 mod erdos_renyi;
 mod fixed;
 mod graph;
+pub(crate) mod overlay;
 mod regular;
 mod routes;
 mod scale_free;

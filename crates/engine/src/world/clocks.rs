@@ -5,6 +5,7 @@ use super::World;
 use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::clock::Clock;
+use crate::clock_draws::{DRIFT_LANE, JUMPS_LANE, OFFSET_LANE, PHASE_LANE};
 use crate::collections::CompactSort;
 use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
@@ -14,17 +15,10 @@ use crate::outcome::{ClockBound, RunError};
 use crate::queue::Key;
 use crate::random::StreamKey;
 use crate::schedule::{Event, Schedule};
-use crate::setup::{ClockGroup, Setup};
+use crate::setup::Setup;
 use crate::spread::Spread;
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
-
-/// Positions in a clock's random stream. The first three determine the initial state. From `JUMPS_LANE` on, each jump takes two
-/// positions: one for its time and one for its size.
-const OFFSET_LANE: u32 = 0;
-const DRIFT_LANE: u32 = 1;
-const PHASE_LANE: u32 = 2;
-const JUMPS_LANE: u32 = 3;
 
 /// The initial clock of each replica. Empty if all clocks show true time throughout the run.
 pub(super) fn build_clocks(run: &Setup, key: StreamKey) -> Vec<Clock> {
@@ -44,12 +38,6 @@ pub(super) fn build_clocks(run: &Setup, key: StreamKey) -> Vec<Clock> {
         }
     }
     clocks
-}
-
-/// The configured drift of a clock in parts per billion, ignoring faults. `key` selects the run's random stream for clocks.
-pub(crate) fn configured_drift(clocks: &[ClockGroup], key: StreamKey, node: NodeId) -> i64 {
-    let group = clocks.iter().find(|group| group.nodes.contains(node));
-    group.map_or(0, |group| group.drift_ppb.draw(key, node.0, DRIFT_LANE))
 }
 
 /// Tracks the error of each wall clock against its configured bound.

@@ -5,10 +5,11 @@
 
 use super::stream::{StatusChange, WorldEvent};
 use super::triggers::is_recovery;
-use super::{NodeStatus, TimelineEvent, World, configured_drift};
+use super::{NodeStatus, TimelineEvent, World};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
 use crate::chain::Chain;
+use crate::clock_draws::configured_drift;
 use crate::disk::Damage;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};

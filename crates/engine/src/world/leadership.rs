@@ -7,7 +7,7 @@ use crate::cuts::{as_cut, dead_links};
 use crate::fact::Leadership;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
-use crate::leaders::Voters;
+use crate::leader_quorum::Voters;
 use crate::ledger::Observer;
 use crate::partitions::Partitions;
 use crate::schedule::Schedule;

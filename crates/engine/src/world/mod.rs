@@ -77,7 +77,6 @@ pub(crate) use actions::Actions;
 use actions::report_durable;
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
-pub(crate) use clocks::configured_drift;
 use clocks::{ClockBounds, JumpGenerator};
 use disks::DiskStates;
 pub(crate) use hosts::Envelope;

@@ -3,7 +3,8 @@
 use super::store::*;
 use crate::support::{constant_ms, crash, fault_at, simulate, single_node};
 use quorate_effort::effort;
-use quorate_engine::explore::{SearchBounds, explore};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::explore;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::{PlannedOperation, Population, Setup};

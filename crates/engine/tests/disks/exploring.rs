@@ -1,7 +1,8 @@
 //! Tests of exhaustive exploration with disks, which considers the order of writes but not their duration.
 
 use super::log_node::*;
-use quorate_engine::explore::{SearchBounds, SearchResult, explore, follow};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::{SearchResult, explore, follow};
 use quorate_engine::setup::Setup;
 
 /// Explores all orders of events with up to two crashes, and checks that replaying a counterexample reproduces its violation.

@@ -8,10 +8,10 @@ mod timetables;
 
 use quorate_effort::effort;
 use quorate_engine::Violation;
-use quorate_engine::explore::{
-    Coverage, Exploration, Judgement, SearchBounds, SearchResult, Supervisor, SupervisorRef, Timetable, explore,
-};
+use quorate_engine::exploration::{Coverage, Exploration, Judgement, SearchBounds, Supervisor, SupervisorRef};
+use quorate_engine::explore::{SearchResult, explore};
 use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::timetable::Timetable;
 use random_actor::{RandomActor, Rules};
 use std::sync::{Arc, Mutex};
 

@@ -2,7 +2,8 @@
 
 use super::random_actor::{RandomActor, Rules, TIMER_EVENT};
 use super::{bounds, seeds};
-use quorate_engine::explore::{SearchBounds, explore, follow};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::{explore, follow};
 use std::collections::BTreeSet;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,7 @@ use super::random_actor::Rules;
 use super::timetables::simulate_path;
 use super::{search, seeds};
 use quorate_effort::sample;
-use quorate_engine::explore::{Exploration, Hints, SearchStop};
+use quorate_engine::exploration::{Exploration, Hints, SearchStop};
 use std::collections::BTreeSet;
 
 fn without_reductions(exploration: &mut Exploration) {

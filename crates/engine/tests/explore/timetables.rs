@@ -3,9 +3,9 @@
 use super::random_actor::{RandomActor, Rules};
 use super::{search, seeds};
 use quorate_engine::erased;
-use quorate_engine::explore::Timetable;
 use quorate_engine::setup::{PlannedOperation, Setup};
 use quorate_engine::simulate::Run;
+use quorate_engine::timetable::Timetable;
 
 pub(crate) fn simulate_path(rules: &Rules, timetable: &Timetable) -> Run<RandomActor> {
     let Timetable { end, faults, script, late_timers, planned_starts, .. } = timetable.clone();

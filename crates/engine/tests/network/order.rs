@@ -2,7 +2,8 @@
 
 use super::messenger::*;
 use crate::support::{constant_ms, probability};
-use quorate_engine::explore::{SearchBounds, explore};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::explore;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{Reordering, Settings, Setup};
 use quorate_engine::time::MILLISECOND;

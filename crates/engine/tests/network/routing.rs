@@ -197,7 +197,7 @@ fn exploration_treats_paths_as_single_steps() {
     setup.clocks = setup::ClockGroup::of_all(4, spread::Spread::ZERO, spread::Spread::ZERO);
     setup.clocks[0].jumps = Some(jumps);
     let commands = vec![send(0, 0, 2), command(0, 1, Command::Broadcast), send(0, 0, 3)];
-    let bounds = explore::SearchBounds { depth: 12, states: 10_000, losses: 1, duplications: 1, crashes: 0 };
+    let bounds = exploration::SearchBounds { depth: 12, states: 10_000, losses: 1, duplications: 1, crashes: 0 };
     let search_result = explore::explore::<Messenger>(&setup, &0, commands, &bounds);
     assert!(search_result.complete && search_result.violation.is_none(), "{} states", search_result.states);
     assert!(search_result.states > 50, "{} states", search_result.states);

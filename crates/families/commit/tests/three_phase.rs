@@ -2,7 +2,8 @@
 //! quorums. Also shows that no schedule of that length violates atomicity when the termination protocol uses quorums.
 
 use crate::SUITE;
-use quorate_engine::explore::{SearchBounds, SearchResult};
+use quorate_engine::exploration::SearchBounds;
+use quorate_engine::explore::SearchResult;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Setup};

@@ -1,9 +1,10 @@
 //! Derives plans from a scenario: the one that is searched, the schedule of a path, and a plain run.
 
-use quorate_engine::explore::{Exploration, Timetable};
+use quorate_engine::exploration::Exploration;
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::StopCondition;
+use quorate_engine::timetable::Timetable;
 use quorate_engine::workload::LoadModel;
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;

@@ -2,7 +2,7 @@
 
 use super::plans::Operations;
 use super::{Counterexample, Explored};
-use quorate_engine::explore::{Coverage, Hints, SearchStop};
+use quorate_engine::exploration::{Coverage, Hints, SearchStop};
 use quorate_engine::time::{format_duration, seconds};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::numbers::{count_with_noun, format_count};

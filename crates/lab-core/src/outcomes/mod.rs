@@ -4,8 +4,8 @@ pub mod moments;
 pub mod start;
 
 use quorate_engine::Time;
-use quorate_engine::events::Query;
-use quorate_engine::explore::outcomes::Fixation;
+use quorate_engine::event_queries::Query;
+use quorate_engine::exploration::Fixation;
 use quorate_engine::groups::group_in_order;
 use quorate_engine::state::log::Snapshot;
 use quorate_engine::state::{Datum, StateVariable};

@@ -2,7 +2,7 @@
 
 use super::{NONE, SEPARATOR, Subject, describe_number, describe_values};
 use quorate_engine::Time;
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::state::log::{Snapshot, StateDetail, StateLog, TRACED_NODES_MAX};
 use quorate_engine::trace::TraceSelection;

@@ -1,6 +1,6 @@
 //! What `[initial]` assumes beyond the values that it gives.
 
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_run::measure::Measure;

@@ -3,7 +3,7 @@
 
 use super::{answered_operations, has_expectation_on, launcher, run_protocol};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::events::{EventSource, Query, Selection};
+use quorate_engine::event_queries::{EventSource, Query, Selection};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;

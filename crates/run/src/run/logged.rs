@@ -6,7 +6,7 @@ use super::{RunFailure, Verify, WindowedRun, measure_run};
 use crate::measure::Caveats;
 use quorate_engine::Time;
 use quorate_engine::event_log::EventLog;
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};

@@ -2,7 +2,7 @@
 
 use super::RunSummary;
 use super::check_tally::failure_rate_bound;
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_engine::latency::{Distribution, RandomDuration};
 use quorate_engine::nemesis::{FaultKind, TargetNodes};
 use quorate_scenario::expect::{Claim, Comparison, Subject, VerdictStatus};

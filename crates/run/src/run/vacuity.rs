@@ -5,7 +5,7 @@ use super::faults::{describe_step, fault_text};
 use super::measure::{fault_times, has_unreported_updates, operations};
 use crate::measure::untested::{TestSubject, Untested};
 use quorate_check::Verdict;
-use quorate_engine::events::EventSource;
+use quorate_engine::event_queries::EventSource;
 use quorate_engine::fault::Fault;
 use quorate_engine::message::MessagePurpose;
 use quorate_engine::operation_status::OperationStatus;

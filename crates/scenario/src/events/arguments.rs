@@ -6,7 +6,7 @@ use crate::statistics::Quantile;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::events::NodeFilter;
+use quorate_engine::event_queries::NodeFilter;
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::Time;
 use quorate_harness::hosted::intern;

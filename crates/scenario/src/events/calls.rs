@@ -5,7 +5,7 @@ use super::{EventMeasure, EventScope, EventStatistic};
 use crate::arithmetic::{Cursor, ExpressionError, Token, TokenKind};
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
-use quorate_engine::events::{EventSource, EventStatus, Query, Selection};
+use quorate_engine::event_queries::{EventSource, EventStatus, Query, Selection};
 use quorate_engine::fault::{NETWORK_FAULT_KINDS, NODE_FAULT_KINDS};
 use quorate_engine::message::MessagePurpose;
 use quorate_engine::retries::role_of;

@@ -11,7 +11,7 @@ use crate::metrics::Unit;
 use crate::statistics::Quantile;
 pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_engine::id::NodeSet;
 use quorate_harness::hosted::intern;
 use quorate_harness::registry::Protocol;

@@ -5,7 +5,7 @@ use super::calls::{parse_arguments, store};
 use super::{EventMeasure, EventScope, EventStatistic, Missing};
 use crate::arithmetic::{Cursor, ExpressionError, Token};
 use crate::metrics::Unit;
-use quorate_engine::events::{NodeFilter, Query};
+use quorate_engine::event_queries::{NodeFilter, Query};
 use quorate_engine::state::log::{Snapshot, StatePath};
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::{NodeId, Time};

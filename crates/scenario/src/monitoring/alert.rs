@@ -3,7 +3,8 @@
 use super::SampledRun;
 use super::signal::{Signal, Source};
 use crate::expect::Comparator;
-use quorate_engine::monitoring::{AlertRule, Sample};
+use quorate_engine::monitoring::Sample;
+use quorate_engine::monitoring_settings::AlertRule;
 use quorate_engine::time::{Nanos, Time};
 
 #[derive(Clone)]

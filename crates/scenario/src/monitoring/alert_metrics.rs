@@ -6,7 +6,7 @@ use crate::metrics::{ALERT_MEASURES, split_alert_metric};
 use crate::plan::Plan;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
-use quorate_engine::monitoring::AlertRule;
+use quorate_engine::monitoring_settings::AlertRule;
 use quorate_engine::time::seconds;
 use quorate_harness::hosted::intern;
 use quorate_harness::measurements::defined_metrics;

@@ -12,7 +12,7 @@ use crate::expect::{MessageFilter, Scope, parse_message_filter};
 use crate::metrics;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
-use quorate_engine::monitoring::AlertRule;
+use quorate_engine::monitoring_settings::AlertRule;
 use std::ops::Range;
 
 /// Each definition can double the size of the one before.

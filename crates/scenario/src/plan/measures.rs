@@ -4,7 +4,7 @@ use super::{CI_SEEDS, Plan};
 use crate::expect::{Aggregate, DEFAULT_SEEDS_MAX, DerivedMetric, Formula, MetricRef, MetricSource};
 use crate::metrics::SAMPLED;
 use crate::numbers::round_slice_length;
-use quorate_engine::monitoring::Monitoring;
+use quorate_engine::monitoring_settings::Monitoring;
 use quorate_engine::time::Nanos;
 
 const DEFAULT_INTERVALS_MAX: u64 = 200;

@@ -4,7 +4,7 @@ use super::error::Problems;
 use super::schema::scenario::EXPLORE;
 use super::spanned_value::SpannedValue;
 use super::{tree::EMPTY_TABLE, with_empty_context};
-use quorate_engine::explore::Exploration;
+use quorate_engine::exploration::Exploration;
 use quorate_engine::setup::Settings;
 
 /// Stands for a `depth` or a number of `operations` that the scenario does not set. `Exploration::default` has it too.

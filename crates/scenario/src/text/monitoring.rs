@@ -8,7 +8,7 @@ use crate::monitoring::SignalParser;
 use crate::plan::default_interval;
 use crate::statistics::gcd;
 use crate::units::quoted;
-use quorate_engine::monitoring::{AlertRule, Monitoring};
+use quorate_engine::monitoring_settings::{AlertRule, Monitoring};
 use quorate_engine::time::{Nanos, format_duration};
 
 // These limit the memory of a run's samples, and of an alert's sliding window.

@@ -15,7 +15,7 @@ use crate::terminal::{
     print_json,
 };
 use indicatif::ProgressBar;
-use quorate_engine::explore::{Coverage, Hints, SearchStop};
+use quorate_engine::exploration::{Coverage, Hints, SearchStop};
 use quorate_engine::time::{Time, format_duration};
 use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::explore::moment::starting_at;

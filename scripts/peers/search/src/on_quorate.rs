@@ -1,7 +1,8 @@
 //! A model as an actor of quorate.
 
 use crate::model::{Config, Node, Output, disagrees};
-use quorate_engine::explore::{Exploration, SearchBounds, explore};
+use quorate_engine::exploration::{Exploration, SearchBounds};
+use quorate_engine::explore::explore;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::*;

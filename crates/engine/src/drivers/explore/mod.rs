@@ -5,7 +5,6 @@
 //!
 //! An [`Exploration`] in the setup's settings adds further bounds, reductions, and the checks of whole runs.
 
-mod exploration;
 pub mod moments;
 mod moves;
 pub mod outcomes;
@@ -21,25 +20,10 @@ mod witness;
 
 use crate::actor::Actor;
 use crate::erased::ErasedJob;
+use crate::exploration::SearchBounds;
 use crate::setup::{Setup, Workload};
 use crate::violation::Violation;
-pub use exploration::{Coverage, Exploration, Hints, Judgement, SearchStop, Supervisor, SupervisorRef};
 pub use step::PathStep;
-pub use timetable::Timetable;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct SearchBounds {
-    /// The maximum length of a path.
-    pub depth: u32,
-    /// The search stops when it finds more distinct states than this.
-    pub states: u64,
-    /// The maximum number of messages lost on a path.
-    pub losses: u32,
-    /// The maximum number of messages duplicated on a path.
-    pub duplications: u32,
-    /// The maximum number of crashes on a path. Each crashed node may restart, unless [`Exploration::allows_restarts`] is off.
-    pub crashes: u32,
-}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SearchResult {

@@ -4,17 +4,9 @@ use super::parts::{PartId, hash_of};
 use super::space::{CHECKS, FIRST_NODE, Space};
 use crate::actor::Actor;
 use crate::collections::HashMap;
+use crate::exploration::Fixation;
 use crate::state::Datum;
-use crate::state::log::StatePath;
 use crate::world::NodeStatus;
-
-/// What fixes the outcome of a path.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Fixation {
-    FirstLeader,
-    /// Some node has a value here, other than a map or a list, which may still grow.
-    Decision(StatePath),
-}
 
 /// The hash of the decision in each state of a node that was asked for one.
 #[derive(Default)]

@@ -3,7 +3,7 @@
 //! A part has two hashes. Its *key* covers all that a transition may depend on, and decides the id. Its *fingerprint* covers what
 //! makes states different for the search; the fingerprint of a state is the sum of those of its parts.
 
-use super::moments::{Watched, WatcherRef};
+use super::moments::Watched;
 use super::step::SearchWorld;
 use super::witness::{InputDigest, Witness};
 use crate::actor::Actor;
@@ -15,6 +15,7 @@ use crate::erased::{ErasedActor, ErasedMonitor};
 use crate::erased_values::{ErasedMessage, ErasedValue};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::NullObserver;
+use crate::moment_watcher::WatcherRef;
 use crate::outcome::OperationOutcome;
 use crate::random::{Hasher64, mix};
 use crate::schedule::{Event, SentMessage};
@@ -68,7 +69,7 @@ pub(super) struct MessagePart {
     pub(super) sent: SentMessage<ErasedMessage>,
     /// Whether earlier messages on its link must arrive first.
     pub(super) is_ordered: bool,
-    /// Whether its receiver has called it obsolete; see [`super::Hints::Verify`].
+    /// Whether its receiver has called it obsolete; see [`crate::exploration::Hints::Verify`].
     pub(super) is_under_test: bool,
 }
 
@@ -82,7 +83,7 @@ pub(super) struct Parts {
     parts: Vec<Part>,
     pub(super) fingerprints: Vec<u64>,
     ids: HashMap<u64, PartId>,
-    /// Whether the search has an [`super::Exploration`]. Only then do the number of a node's restarts, the ids of updates and the
+    /// Whether the search has an [`crate::exploration::Exploration`]. Only then do the number of a node's restarts, the ids of updates and the
     /// order of operations make states different.
     is_detailed: bool,
     watcher: Option<WatcherRef>,

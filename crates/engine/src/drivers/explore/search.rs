@@ -6,10 +6,11 @@ use super::outcomes::Decisions;
 use super::space::{CLIENTS, HAS_BEGUN, Space, TIME, slot_of};
 use super::transitions::{COMBINATIONS_MAX, Start, Transition};
 use super::walk::Walk;
-use super::{Coverage, Judgement, PathStep, SearchBounds, SearchResult, SearchStop, SupervisorRef};
+use super::{PathStep, SearchResult};
 use crate::choices::ChoiceScript;
 use crate::collections::{HashMap, HashSet};
 use crate::erased::ErasedJob;
+use crate::exploration::{Coverage, Judgement, SearchBounds, SearchStop, SupervisorRef};
 use crate::time::{MILLISECOND, Nanos};
 use crate::violation::Violation;
 

@@ -5,10 +5,10 @@ use crate::collections::ChunkSet;
 use crate::cuts::{as_cut, reverse_cut};
 use crate::fault::{Fault, Partition};
 use crate::id::{NodeId, NodeSet};
-use crate::network::TopologyOverlay;
 use crate::setup::NetworkChange;
 use crate::time::Time;
 use crate::topology::Graph;
+use crate::topology::overlay::TopologyOverlay;
 use std::borrow::Cow;
 
 /// The links of a run over time.

@@ -1,7 +1,7 @@
 //! Chooses the waits that a bill covers: those that the user names, or those behind a missed bound.
 
 use quorate_engine::OpId;
-use quorate_engine::events::Query;
+use quorate_engine::event_queries::Query;
 use quorate_run::run::Unanswered;
 use quorate_scenario::events::EventStatistic;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};

@@ -3,7 +3,8 @@
 use super::path::Followed;
 use super::subject::{ConvergenceStart, Source};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::events::{EventValues, MeasuredWait, Query, WaitEnd};
+use quorate_engine::event_queries::Query;
+use quorate_engine::events::{EventValues, MeasuredWait, WaitEnd};
 use quorate_engine::waits::{Awaited, Delay, MessageName, StepId, WaitGraph};
 use quorate_engine::{NodeSet, OpId, Time, UpdateId};
 use quorate_run::run::logged::LoggedRun;

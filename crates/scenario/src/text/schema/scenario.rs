@@ -8,9 +8,9 @@ use super::{
 use crate::plan::{Ci, Plan};
 use crate::text::explore::UNSET;
 use crate::text::{clocks, disks, protocol};
-use quorate_engine::explore::Exploration;
+use quorate_engine::exploration::Exploration;
 use quorate_engine::meter::WindowMargins;
-use quorate_engine::monitoring::AlertRule;
+use quorate_engine::monitoring_settings::AlertRule;
 use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander};
 use quorate_engine::spread::Spread;
 use quorate_engine::time::format_signed_duration;

@@ -1,8 +1,8 @@
-//! The settings and results of a search.
+//! The settings of an exhaustive search, and the interface through which its caller supervises it.
 
-use super::moments::WatcherRef;
-use super::outcomes::Fixation;
-use super::{SearchBounds, Timetable};
+use crate::moment_watcher::WatcherRef;
+use crate::state::log::StatePath;
+use crate::timetable::Timetable;
 use crate::violation::Violation;
 use std::fmt;
 use std::panic::RefUnwindSafe;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Exploration {
-    /// The bounds that a scenario gives its search, for the caller of [`super::explore`] to pass on.
+    /// The bounds that a scenario gives its search, for the caller of [`crate::drivers::explore::explore`] to pass on.
     pub bounds: SearchBounds,
     /// The maximum number of timers that fire on a path, including the timeouts of clients. `u32::MAX` is no limit.
     pub timers: u32,
@@ -147,4 +147,26 @@ pub enum SearchStop {
     Unconfirmed,
     /// [`crate::Actor::is_obsolete`] is wrong, as the text explains.
     WrongHint(String),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SearchBounds {
+    /// The maximum length of a path.
+    pub depth: u32,
+    /// The search stops when it finds more distinct states than this.
+    pub states: u64,
+    /// The maximum number of messages lost on a path.
+    pub losses: u32,
+    /// The maximum number of messages duplicated on a path.
+    pub duplications: u32,
+    /// The maximum number of crashes on a path. Each crashed node may restart, unless [`Exploration::allows_restarts`] is off.
+    pub crashes: u32,
+}
+
+/// What fixes the outcome of a path.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Fixation {
+    FirstLeader,
+    /// Some node has a value here, other than a map or a list, which may still grow.
+    Decision(StatePath),
 }

@@ -14,7 +14,7 @@ use crate::time::Nanos;
 /// the draw by calling [`lane`] with one of these indices.
 const LOSS_LANE: u32 = 1;
 const DUPLICATION_LANE: u32 = 2;
-pub(super) const DUPLICATE_DELAY_LANE: u32 = 3;
+pub(crate) const DUPLICATE_DELAY_LANE: u32 = 3;
 const REORDERING_LANE: u32 = 4;
 const REORDERING_DELAY_LANE: u32 = 5;
 const BURST_TRANSITION_LANE: u32 = 6;
@@ -26,7 +26,7 @@ const EXTRA_DELAY_LANE: u32 = 11;
 
 /// The effects that a link or a degradation may have on a message.
 #[derive(Clone, Debug)]
-pub(super) struct LinkRules {
+pub(crate) struct LinkRules {
     loss: Probability,
     bursts: Option<BurstLoss>,
     duplication: Probability,
@@ -37,20 +37,20 @@ pub(super) struct LinkRules {
 
 /// What the rules do to a message that they do not lose.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(super) struct MessageEffects {
+pub(crate) struct MessageEffects {
     /// Delays the message but not its duplicate, so that later messages can overtake it.
-    pub(super) reordering_delay: Nanos,
-    pub(super) extra_delay: Nanos,
-    pub(super) duplicated: bool,
-    pub(super) corruption: Option<TransitCorruption>,
+    pub(crate) reordering_delay: Nanos,
+    pub(crate) extra_delay: Nanos,
+    pub(crate) duplicated: bool,
+    pub(crate) corruption: Option<TransitCorruption>,
 }
 
 /// Burst loss follows a two-state (good or bad) Markov chain per link. Maps (sender, receiver) to whether the link is in the bad
 /// state. Never iterated, so hash order cannot affect a run.
-pub(super) type BurstStates = HashMap<(NodeId, NodeId), bool>;
+pub(crate) type BurstStates = HashMap<(NodeId, NodeId), bool>;
 
 impl LinkRules {
-    pub(super) fn of_link(link: &setup::Link) -> LinkRules {
+    pub(crate) fn of_link(link: &setup::Link) -> LinkRules {
         LinkRules {
             loss: link.loss,
             bursts: link.bursts,
@@ -61,7 +61,7 @@ impl LinkRules {
         }
     }
 
-    pub(super) fn of_degradation(degradation: &Degradation) -> LinkRules {
+    pub(crate) fn of_degradation(degradation: &Degradation) -> LinkRules {
         LinkRules {
             loss: degradation.loss,
             bursts: degradation.bursts,
@@ -72,7 +72,7 @@ impl LinkRules {
         }
     }
 
-    pub(super) fn is_noop(&self) -> bool {
+    pub(crate) fn is_noop(&self) -> bool {
         self.loss.is_never()
             && self.bursts.is_none()
             && self.duplication.is_never()
@@ -81,17 +81,17 @@ impl LinkRules {
             && self.extra_delay.is_none()
     }
 
-    pub(super) fn loses_all(&self) -> bool {
+    pub(crate) fn loses_all(&self) -> bool {
         self.loss.is_always()
     }
 
-    pub(super) fn has_bursts(&self) -> bool {
+    pub(crate) fn has_bursts(&self) -> bool {
         self.bursts.is_some()
     }
 
     /// Whether [`LinkRules::apply`] may affect the message with this draw. Ignores burst loss.
     #[inline]
-    pub(super) fn may_affect_message(&self, draw: u64) -> bool {
+    pub(crate) fn may_affect_message(&self, draw: u64) -> bool {
         happens(self.loss, draw, LOSS_LANE)
             || happens(self.duplication, draw, DUPLICATION_LANE)
             || self.reordering.as_ref().is_some_and(|(probability, _)| happens(*probability, draw, REORDERING_LANE))
@@ -102,7 +102,7 @@ impl LinkRules {
     /// Draws the effects on a message from one node to another; `None` if it is lost. It must survive `loss_trials` independent
     /// chances of loss.
     #[inline(always)]
-    pub(super) fn apply(
+    pub(crate) fn apply(
         &self,
         from: NodeId,
         to: NodeId,
@@ -128,7 +128,7 @@ impl LinkRules {
 
     /// Draws whether the message is corrupted. The result does not depend on the other effects.
     #[inline]
-    pub(super) fn draw_corruption(&self, draw: u64) -> Option<TransitCorruption> {
+    pub(crate) fn draw_corruption(&self, draw: u64) -> Option<TransitCorruption> {
         let corruption = self.corruption.filter(|corruption| corruption.probability.happens(lane(draw, CORRUPTION_LANE)))?;
         let is_undetected = corruption.undetected.happens(lane(draw, UNDETECTED_CORRUPTION_LANE));
         Some(if is_undetected {

@@ -21,7 +21,7 @@ pub struct EventQueries {
     pub measures_headlines: bool,
 }
 
-/// Each query yields [`EventValues`](super::EventValues). Times are in ns.
+/// Each query yields [`EventValues`](crate::events::EventValues). Times are in ns.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Query {
     /// For each event, its bytes. Only messages have any.
@@ -122,13 +122,13 @@ pub struct NodeFilter {
 }
 
 impl NodeFilter {
-    pub(super) fn selects(&self, node: Option<NodeId>, leader: Option<NodeId>) -> bool {
+    pub(crate) fn selects(&self, node: Option<NodeId>, leader: Option<NodeId>) -> bool {
         node.is_some_and(|node| self.nodes.contains(node) || self.includes_leader && leader == Some(node))
     }
 }
 
 /// `None` if the change of a node's status is the event, because such changes also have other causes than faults.
-pub(super) fn fault_kind(fault: &Fault) -> Option<&'static str> {
+pub(crate) fn fault_kind(fault: &Fault) -> Option<&'static str> {
     Some(match fault {
         Fault::Crash(..) | Fault::Restart(_) | Fault::Pause(_) | Fault::Resume(_) => return None,
         Fault::Slow(_, Fault::NORMAL_SPEED_PERMILLE) => "usual-speed",
