@@ -6,7 +6,6 @@
 
 use crate::actions::{ActionCheck, Checkers, CostChecks, CostModel};
 use crate::context::Context;
-use crate::convergence::UpdateGuarantee;
 use crate::disk::Retention;
 use crate::fact::{Fact, FactKind};
 use crate::id::{NodeId, OpId};
@@ -14,8 +13,8 @@ use crate::message::{Message, MessageKind};
 use crate::monitor::Monitor;
 use crate::signature::SignatureCosts;
 use crate::state::{InitialError, State, StateVariable};
+use crate::state_summary::StateSummary;
 use crate::timers::{Slots, Timer};
-use crate::trace::StateSummary;
 use crate::wire::Wire;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -304,4 +303,16 @@ pub enum ClientStep<A: Actor> {
     Answer(A::Response),
     /// Begin the next round with this request.
     Next(A::Request),
+}
+
+/// Which acknowledged updates a protocol promises to keep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum UpdateGuarantee {
+    /// Every live replica eventually holds every acknowledged update.
+    All,
+    /// An update that one live replica holds eventually reaches all live replicas. The update may be lost if all its holders
+    /// crash, as with asynchronous replication or non-uniform broadcast.
+    IfAnyCopySurvives,
+    /// A failover may lose any update. The live replicas must still agree on a state.
+    Nothing,
 }

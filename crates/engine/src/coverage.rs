@@ -7,8 +7,8 @@
 use crate::collections::HashSet;
 use crate::id::NodeId;
 use crate::random::mix;
+use crate::state_summary::StateSummary;
 use crate::time::Time;
-use crate::trace::StateSummary;
 use crate::wire::Wire;
 
 /// More nodes in one role than this make no new feature.

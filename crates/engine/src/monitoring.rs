@@ -3,7 +3,7 @@
 
 #![warn(missing_docs)]
 
-use crate::observations::Summary;
+use crate::observations::{ObservedValues, Summary};
 use crate::retries::RetryCounts;
 use crate::time::{Nanos, Time};
 
@@ -57,16 +57,4 @@ pub struct Traffic {
     pub bytes: u64,
     /// Messages dropped for any cause.
     pub lost: u64,
-}
-
-/// The values of one metric that the nodes of one role observed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct ObservedValues {
-    /// The name of the metric.
-    pub name: &'static str,
-    /// Empty for nodes without a role.
-    pub role: String,
-    /// Durations are in ns.
-    pub summary: Summary,
 }

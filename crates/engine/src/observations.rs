@@ -5,12 +5,11 @@
 
 use crate::collections::ChunkMap;
 use crate::coverage::Coverage;
-use crate::id::NodeId;
+use crate::id::{NodeId, OpId};
 use crate::meter::ProtocolQueues;
-use crate::monitoring::ObservedValues;
 use crate::stalls::Stalls;
 use crate::time::Time;
-use crate::waits::HoldNote;
+use crate::wait_causes::HoldNote;
 use crate::wire::Wire;
 
 /// A quantity that a protocol measures. Usually derived.
@@ -135,7 +134,7 @@ pub struct Observations {
     /// The times of [`crate::Context::note_declined_update`].
     pub declined_updates: Vec<Time>,
     /// Those of the running handler, until it publishes its digest.
-    pub(crate) sightings: Vec<crate::convergence::blur::Sighting>,
+    pub(crate) sightings: Vec<crate::observations::Sighting>,
     /// Those that the running handler has reported, until its next fact.
     pub(crate) voters: Option<crate::leader_quorum::Voters>,
     pub(crate) counters: crate::counters::Counters,
@@ -223,6 +222,26 @@ impl Observations {
     pub(crate) fn take_interval(&mut self) -> Vec<ObservedValues> {
         std::mem::take(&mut self.in_interval)
     }
+}
+
+/// An adapter has seen the update of an operation in a node's state, perhaps in the place of another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Sighting {
+    pub(crate) node: NodeId,
+    pub(crate) operation: OpId,
+    pub(crate) replaces: Option<OpId>,
+}
+
+/// The values of one metric that the nodes of one role observed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ObservedValues {
+    /// The name of the metric.
+    pub name: &'static str,
+    /// Empty for nodes without a role.
+    pub role: String,
+    /// Durations are in ns.
+    pub summary: Summary,
 }
 
 #[cfg(test)]

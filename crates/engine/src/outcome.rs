@@ -5,8 +5,7 @@ use crate::collections::{ChunkMap, ChunkSet};
 use crate::convergence::ConvergenceOutcome;
 use crate::counters::Exhaustion;
 use crate::deliveries::Deliveries;
-use crate::drivers::storm::Storm;
-use crate::drivers::timer_storm::TimerStorm;
+use crate::disk::DiskLoad;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::fault::{Fault, ScheduledFault};
@@ -27,7 +26,9 @@ use crate::rivals::ContestedAnswer;
 use crate::roles::Roles;
 use crate::script::Record;
 use crate::signature::SignatureTotals;
+use crate::storm::Storm;
 use crate::time::{Nanos, Time};
+use crate::timer_storm::TimerStorm;
 use crate::topology::InvalidTopology;
 use crate::violation::Violation;
 use crate::waiting::{Doubt, Lag};
@@ -164,16 +165,6 @@ pub enum CutShort {
     Storm(Storm),
     TimerStorm(TimerStorm),
     Exhaustion(Exhaustion),
-}
-
-/// Sums over the forced writes that one disk has started.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct DiskLoad {
-    pub writes: u64,
-    pub busy: Nanos,
-    pub waited: Nanos,
-    /// The duration of the longest write.
-    pub longest: Nanos,
 }
 
 /// A replica that a client contacted before a redirect or a retry took it to another one.

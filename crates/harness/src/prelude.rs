@@ -23,8 +23,8 @@ pub use quorate_derive::{Choice, Fact, Message, Metric, Options, Timer, Variant,
 pub use quorate_engine::actions::{
     ActionCheck, DurableState, Invariant, LeaderActions, LeaderClaim, PromiseResult, require_durable,
 };
+pub use quorate_engine::actor::UpdateGuarantee;
 pub use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
-pub use quorate_engine::convergence::UpdateGuarantee;
 pub use quorate_engine::disk::Damage;
 pub use quorate_engine::finding::Finding;
 pub use quorate_engine::latency::{Distribution, RandomDuration};

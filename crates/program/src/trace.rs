@@ -13,9 +13,10 @@ use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::Setup;
+use quorate_engine::state_summary::StateSummary;
 use quorate_engine::trace::programs::{ProgramDetails, sent_message, stated_fact};
 use quorate_engine::trace::{
-    InitialState, OperationTexts, ProgramNames, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, list_briefly,
+    InitialState, OperationTexts, ProgramNames, Trace, TraceEvent, TraceEventKind, TraceSelection, list_briefly,
 };
 use quorate_engine::{MessageKind, NodeId, NodeSet};
 use quorate_harness::history;

@@ -2,18 +2,16 @@
 
 use crate::abort::Abort;
 use crate::description::Change;
-use crate::effects::WaitStep;
-use crate::effects::{Effect, Outgoing, Question};
+use crate::effects::{Effect, Outgoing, Question, WaitStep};
 use crate::elements::{Elements, Sighting};
 use crate::facts::{Invariants, NodeFact};
 use crate::log::Log;
 use crate::message::{Content, NodeMessage};
 use crate::objects::{Request, Response};
 use crate::session::{Body, Command, Notice, Shared};
-use crate::timers::Payload;
-use crate::timers::{SLOTS, Slot, Timers};
+use crate::timers::{Payload, SLOTS, Slot, Timers};
 use crate::value::{Collection, Value};
-use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::actor::UpdateGuarantee;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::SECOND;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};

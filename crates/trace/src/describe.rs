@@ -6,8 +6,9 @@ use crate::words::json::Body;
 use crate::words::{describe_fields, describe_value, fields_of, without_debug_text};
 use quorate_check::visible::one_line;
 use quorate_engine::PropertyViolation;
+use quorate_engine::state_summary::StateSummary;
 use quorate_engine::time::{Nanos, format_duration};
-use quorate_engine::trace::{StateSummary, Trace, TraceEvent, TraceEventKind, TracedOperation};
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 
 /// Describes an event in one line, as a statement about its node: `sends vote to n2: …`.
 pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {

@@ -12,8 +12,9 @@ use quorate_engine::fault::Fault;
 use quorate_engine::link::DropCause;
 use quorate_engine::message::MessagePurpose;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::state_summary::StateSummary;
 use quorate_engine::time::Nanos;
-use quorate_engine::trace::{EVENTS_MAX, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection};
+use quorate_engine::trace::{EVENTS_MAX, Trace, TraceEvent, TraceEventKind, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
 
 /// The usual maximum number of messages in a diagram. Diagrams of many replicas may have more.

@@ -2,7 +2,8 @@
 
 use crate::describe::shorten;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::trace::{InitialState, StateSummary, Trace, TraceEventKind};
+use quorate_engine::state_summary::StateSummary;
+use quorate_engine::trace::{InitialState, Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 
 /// Returns the intervals in which a node had a highlighted role, such as leader, as (node, state, from, until).

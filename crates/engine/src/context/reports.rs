@@ -2,8 +2,8 @@
 
 use super::{Context, Effect};
 use crate::actor::Actor;
-use crate::convergence::blur::Sighting;
 use crate::id::{NodeId, OpId};
+use crate::observations::Sighting;
 use crate::time::Nanos;
 use crate::wire::Wire;
 

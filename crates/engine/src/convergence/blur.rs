@@ -3,19 +3,10 @@
 
 use super::holdings::Holdings;
 use crate::collections::{ChunkSet, CompactSort};
-use crate::id::{NodeId, OpId};
 use crate::time::{Nanos, Time};
 
 /// A time that may be too high by more than one part in so many is unknown.
 const TOLERANCE_DIVISOR: u64 = 10;
-
-/// An adapter has seen the update of an operation in a node's state, perhaps in the place of another.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Sighting {
-    pub(crate) node: NodeId,
-    pub(crate) operation: OpId,
-    pub(crate) replaces: Option<OpId>,
-}
 
 /// The measures that a run cannot tell, because it does not see its updates arrive.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]

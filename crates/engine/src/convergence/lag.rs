@@ -3,7 +3,8 @@
 
 use super::agreement::Agreement;
 use super::arrivals::Input;
-use super::{Convergence, Participation, UpdateGuarantee};
+use super::{Convergence, Participation};
+use crate::actor::UpdateGuarantee;
 use crate::id::NodeId;
 use crate::time::Time;
 

@@ -18,6 +18,7 @@ mod overwrites;
 mod tests;
 mod updates;
 
+use crate::actor::UpdateGuarantee;
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::event_queries::Query;
 use crate::events::EventValues;
@@ -29,7 +30,7 @@ use agreement::Agreement;
 pub(crate) use arrivals::HeadlineWaits;
 use arrivals::{Arrivals, Input};
 
-use blur::Sighting;
+use crate::observations::Sighting;
 pub use curves::CURVES_KEPT;
 use lag::Connected;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
@@ -37,18 +38,6 @@ use updates::UpdateTracker;
 
 /// Finding the lags takes a step for each node and missing update.
 const LAG_NODES_MAX: usize = 128;
-
-/// Which acknowledged updates a protocol promises to keep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum UpdateGuarantee {
-    /// Every live replica eventually holds every acknowledged update.
-    All,
-    /// An update that one live replica holds eventually reaches all live replicas. The update may be lost if all its holders
-    /// crash, as with asynchronous replication or non-uniform broadcast.
-    IfAnyCopySurvives,
-    /// A failover may lose any update. The live replicas must still agree on a state.
-    Nothing,
-}
 
 /// Tracks whether the replicas agree, and which replicas hold which updates.
 #[derive(Clone, Debug)]

@@ -31,7 +31,7 @@ pub struct ConvergenceOutcome {
     /// The number of acknowledged updates that were overwritten by an older update.
     pub lost: u32,
     /// The number of acknowledged updates whose holders all crashed, as
-    /// [`IfAnyCopySurvives`](super::UpdateGuarantee::IfAnyCopySurvives) allows. Not in `missing`.
+    /// [`IfAnyCopySurvives`](crate::actor::UpdateGuarantee::IfAnyCopySurvives) allows. Not in `missing`.
     pub gone: u32,
     /// All updates in the order of acceptance.
     pub updates: Vec<UpdateCoverage>,

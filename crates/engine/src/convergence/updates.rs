@@ -1,9 +1,9 @@
 //! Tracks which replicas hold (have applied) which client updates, and which updates the final state must reflect.
 
+use super::UpdateCoverage;
 use super::curves::CoverageCurves;
-use super::{UpdateCoverage, UpdateGuarantee};
-use crate::collections::ChunkSet;
-use crate::collections::HashMap;
+use crate::actor::UpdateGuarantee;
+use crate::collections::{ChunkSet, HashMap};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 use crate::waiting::Lag;

@@ -216,3 +216,13 @@ impl<R: Hash> Hash for Disk<R> {
         (&self.records, self.durable_count, &self.faults).hash(state);
     }
 }
+
+/// Sums over the forced writes that one disk has started.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct DiskLoad {
+    pub writes: u64,
+    pub busy: Nanos,
+    pub waited: Nanos,
+    /// The duration of the longest write.
+    pub longest: Nanos,
+}

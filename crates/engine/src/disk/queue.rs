@@ -1,7 +1,7 @@
 //! A disk's queue of pending forced writes (`fsync`). The disk completes one write at a time, in FIFO order.
 
 use crate::chain::Chain;
-use crate::outcome::DiskLoad;
+use crate::disk::DiskLoad;
 use crate::service::Server;
 use crate::time::{Nanos, Time};
 use std::collections::VecDeque;

@@ -8,8 +8,6 @@ pub mod replay;
 mod run;
 pub mod simulate;
 pub mod stepper;
-pub mod storm;
-pub mod timer_storm;
 
 use crate::actor::Actor;
 use crate::id::NodeId;

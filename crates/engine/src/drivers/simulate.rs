@@ -2,8 +2,6 @@
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
-use super::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
-use super::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
 use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::event_log::EventLog;
@@ -17,7 +15,9 @@ use crate::queue::{Entry, Key, Payload, Tag};
 use crate::random::{Purpose, RandomStreams, mix};
 use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
 use crate::setup::{Setup, StopCondition, Workload};
+use crate::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
 use crate::time::Time;
+use crate::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
 use crate::timers::{Slots, TimerSlot};
 use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
 use crate::wire::Wire;

@@ -3,9 +3,8 @@
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
 use crate::actions::{Checkers, CostModel};
-use crate::actor::{Actor, ClientStep};
+use crate::actor::{Actor, ClientStep, UpdateGuarantee};
 use crate::context::{Context, Embeds};
-use crate::convergence::UpdateGuarantee;
 use crate::disk::Retention;
 use crate::erased_values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
 use crate::fact::FactKind;
@@ -13,8 +12,8 @@ use crate::id::{NodeId, OpId};
 use crate::message::MessageKind;
 use crate::signature::SignatureCosts;
 use crate::state::{InitialError, State};
+use crate::state_summary::StateSummary;
 use crate::timers::{Timer, TimerSlot};
-use crate::trace::StateSummary;
 use std::rc::Rc;
 
 /// A copy-on-write wrapper: clones share the actor until one of them handles an event, so exploration can copy states cheaply.

@@ -1,10 +1,9 @@
 //! The event log: everything that happens in a traced run, in order and without a limit. The tables of `docs/event-tables.md` are
 //! made from it. It takes nothing from the ledger or from the tracker of convergence, so that the tables can check both.
 
-use crate::actor::Actor;
+use crate::actor::{Actor, UpdateGuarantee};
 use crate::chain::Chain;
 use crate::collections::HashMap;
-use crate::convergence::UpdateGuarantee;
 use crate::datum::{Datum, LazyDatum};
 use crate::fact::{Fact, FactKind, Leadership};
 use crate::fault::{Fault, absent_at_start};

@@ -7,8 +7,7 @@ use super::programs::ProgramDetails;
 use super::text::{LazyTexts, truncated_debug_text};
 use super::twins::TwinEvents;
 use super::{
-    EVENTS_MAX, EventDetails, InitialState, LateFault, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection,
-    TracedOperation,
+    EVENTS_MAX, EventDetails, InitialState, LateFault, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
 use crate::actor::Actor;
 use crate::chain::Chain;
@@ -19,15 +18,16 @@ use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::link::{DropCause, Endpoints};
 use crate::outcome::Outcome;
+use crate::reply::ReplyBody;
 use crate::retries::RetryCause;
 use crate::setup::Settings;
 use crate::state::log::StateRecorder;
+use crate::state_summary::StateSummary;
 use crate::time::Time;
 use crate::violation::PropertyViolation;
 use crate::waits::WaitRecorder;
 use crate::wire::Wire;
 use crate::wire::mentions::mentioned_operations;
-use crate::world::ReplyBody;
 use std::fmt::{Debug, Formatter};
 use std::ops::Range;
 use std::rc::Rc;

@@ -1,10 +1,11 @@
 //! Adds the steps of clients to the wait graph: requests, responses, timeouts and backoff.
 
-use super::{Awaited, Delay, MessageName, Step, StepId, WaitRecorder};
+use super::{Awaited, MessageName, Step, StepId, WaitRecorder};
 use crate::id::{NodeId, OpId};
 use crate::link::DropCause;
 use crate::time::Time;
 use crate::trace::MessageHeader;
+use crate::wait_causes::Delay;
 
 /// The client of an operation in progress.
 #[derive(Clone, Copy)]

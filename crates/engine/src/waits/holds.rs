@@ -1,18 +1,11 @@
 //! The waits that only a protocol can name, such as that for a lock. Noting them does not change a run.
 
-use super::{Awaited, Delay, Step, StepId, WaitRecorder};
+use super::{Awaited, Step, StepId, WaitRecorder};
 use crate::actor::Actor;
 use crate::context::Context;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum HoldNote {
-    Begin(OpId, Delay),
-    End(OpId),
-    StartTimeout(OpId, &'static str),
-    Timeout(Option<(OpId, &'static str)>),
-}
+use crate::wait_causes::{Delay, HoldNote};
 
 /// Notes that the operation waits at this node from now on, unless it already does.
 #[inline]

@@ -1,10 +1,11 @@
 //! Adds the steps of a message to the wait graph, from its sender's queues to its receiver's handler.
 
-use super::{Awaited, Delay, MessageName, Step, StepId, WaitRecorder};
+use super::{Awaited, MessageName, Step, StepId, WaitRecorder};
 use crate::id::{NodeId, OpId};
 use crate::link::DropCause;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey};
+use crate::wait_causes::Delay;
 
 impl WaitRecorder {
     /// Gives the stages of the message that is sent next, each with the time from the send to its end. The last is the flight.

@@ -8,7 +8,7 @@ mod holds;
 mod messages;
 mod recorder;
 
-pub(crate) use holds::HoldNote;
+use crate::wait_causes::Delay;
 pub use holds::{begin_wait, end_wait, name_timeout, start_timeout};
 pub(crate) use recorder::WaitRecorder;
 
@@ -19,47 +19,6 @@ use crate::time::Time;
 
 /// An index into [`WaitGraph::steps`].
 pub type StepId = u32;
-
-/// Why time passed.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Delay {
-    /// The step takes no time.
-    None,
-    /// The sender's processor has other work.
-    SendQueue,
-    Sending,
-    LinkQueue,
-    Transmission,
-    Flight,
-    /// An ordered link holds a message back behind an earlier one.
-    LinkOrder,
-    SharedLinkQueue,
-    IngressQueue,
-    Reception,
-    HostQueue,
-    Processing,
-    Signatures,
-    Byzantine,
-    DiskQueue,
-    Disk,
-    Timer,
-    Batch,
-    Lock,
-    /// A queue of the protocol, such as that of a pool of workers.
-    Queue,
-    /// A node waits for a message that other work causes.
-    OtherMessage,
-    /// An operation waits for one of the handlers that share a forced write, and only the protocol knows for which.
-    OtherWork,
-    Paused,
-    Down,
-    UntilCrash,
-    UntilInvocation,
-    ClientTimeout,
-    ClientBackoff,
-    /// The client still waits when the run ends.
-    Unanswered,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum MessageName {

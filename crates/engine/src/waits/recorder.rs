@@ -1,12 +1,13 @@
 //! Adds the steps of replicas to the wait graph: timers, disks, faults and updates.
 
 use super::clients::WaitingClient;
-use super::{Awaited, Delay, Owners, Step, StepId, WaitGraph};
+use super::{Awaited, Owners, Step, StepId, WaitGraph};
 use crate::actor::TimerRole;
 use crate::collections::{ChunkMap, HashMap};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageKey, TraceEventKind};
+use crate::wait_causes::Delay;
 use std::collections::VecDeque;
 
 /// No hash map is iterated.

@@ -3,7 +3,6 @@
 mod twin;
 
 use super::costs::audit;
-use super::operations::ReplyBody;
 use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
@@ -19,6 +18,7 @@ use crate::message::Message;
 use crate::outcome::{RunError, VIOLATIONS_KEPT_MAX};
 use crate::queue::Key;
 use crate::random::Draw;
+use crate::reply::ReplyBody;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};

@@ -5,7 +5,7 @@
 //! while a handler's effects are being applied, and sending at that point would re-enter the effect loop.
 
 use super::World;
-use super::operations::{ClientPhase, ClientReply, ReplyBody};
+use super::operations::{ClientPhase, ClientReply};
 use super::stream::WorldEvent;
 use crate::actor::{Actor, ClientStep};
 use crate::chain::Chain;
@@ -13,9 +13,10 @@ use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::operation_status::OperationStatus;
 use crate::outcome::FormerTarget;
+use crate::reply::ReplyBody;
 use crate::schedule::{Event, Schedule};
 use crate::time::Nanos;
-use crate::waits::Delay;
+use crate::wait_causes::Delay;
 
 /// The maximum number of redirects that a client follows in one attempt.
 const REDIRECTS_MAX: u32 = 8;

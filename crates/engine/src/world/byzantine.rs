@@ -2,7 +2,7 @@
 //! node sends. A node that was byzantine at any time is excluded from convergence until the end of the run.
 
 use super::hosts::Envelope;
-use super::operations::{ClientReply, ReplyBody};
+use super::operations::ClientReply;
 use super::twins::{TwinEvent, Twins};
 use super::{NodeStatus, World};
 use crate::actor::Actor;
@@ -18,10 +18,11 @@ use crate::monitor::Monitor;
 use crate::outcome::RunError;
 use crate::queue::Key;
 use crate::random::{Draw, StreamKey, lane, mix};
+use crate::reply::ReplyBody;
 use crate::schedule::{Event, Schedule};
 use crate::signature::{Addition, Forger, SeenMessages};
 use crate::time::Nanos;
-use crate::waits::Delay;
+use crate::wait_causes::Delay;
 use crate::wire::Wire;
 use crate::wire::fields::Value;
 use std::cell::RefCell;

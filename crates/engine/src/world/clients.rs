@@ -6,7 +6,7 @@
 
 use super::byzantine::DelayedSend;
 use super::inbound::InboundMessage;
-use super::operations::{ClientReply, ReplyBody};
+use super::operations::ClientReply;
 use super::stream::{Content, Sent, WorldEvent};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
@@ -20,10 +20,11 @@ use crate::operation_status::OperationStatus;
 use crate::outcome::RunError;
 use crate::partitions::Partitions;
 use crate::queue::Key;
+use crate::reply::ReplyBody;
 use crate::schedule::{Event, Schedule};
 use crate::time::Nanos;
 use crate::trace::{MessageHeader, MessageKey};
-use crate::wire::{Sink, Wire};
+use crate::wire::Wire;
 
 /// A client. Like a node, it has its own counters for random draws and sequence numbers.
 #[derive(Clone, Debug)]
@@ -395,20 +396,4 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 /// The sending of a message between a replica and a client without a network between them.
 fn handed_over<A: Actor>(header: MessageHeader, content: Content<'_, A>) -> WorldEvent<'_, A> {
     WorldEvent::Sent(Sent { header, class: None, bytes: 0, delay: Ok(0), is_queued: false, content })
-}
-
-impl<R: Wire> Wire for ReplyBody<R> {
-    fn encode(&self, sink: &mut impl Sink) {
-        match self {
-            ReplyBody::Refusal => sink.u8(0),
-            ReplyBody::Response(response) => {
-                sink.u8(1);
-                response.encode(sink);
-            }
-            ReplyBody::Redirect(to) => {
-                sink.u8(2);
-                to.encode(sink);
-            }
-        }
-    }
 }

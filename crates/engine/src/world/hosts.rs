@@ -24,7 +24,7 @@ use crate::service::Server;
 use crate::setup::{HostGroup, KindService, OverflowPolicy, Setup, TimePerByte};
 use crate::time::{Nanos, Time};
 use crate::trace::MessageKey;
-use crate::waits::Delay;
+use crate::wait_causes::Delay;
 use outbox::{QueuedSend, SendTime};
 use std::collections::VecDeque;
 

@@ -14,7 +14,7 @@ use crate::retries::RetryCause;
 use crate::schedule::Schedule;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey};
-use crate::waits::Delay;
+use crate::wait_causes::Delay;
 
 /// A message that has an inbound queue ahead of it.
 #[derive(Clone, Copy, Debug)]

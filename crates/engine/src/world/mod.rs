@@ -82,7 +82,7 @@ use disks::DiskStates;
 pub(crate) use hosts::Envelope;
 use hosts::HostStates;
 pub(crate) use inbound::Admission;
-pub(crate) use operations::{ClientPhase, Operations, ReplyBody};
+pub(crate) use operations::{ClientPhase, Operations};
 pub(crate) use populations::PopulationState;
 use relay::RelayedMessage;
 use sampling::Sampler;

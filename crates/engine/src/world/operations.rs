@@ -11,6 +11,7 @@ use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::operation_status::OperationStatus;
 use crate::outcome::{FormerTarget, OperationOutcome};
+use crate::reply::ReplyBody;
 use crate::schedule::{Event, Schedule};
 use crate::setup::PlannedOperation;
 use crate::time::{Nanos, Time};
@@ -98,13 +99,6 @@ pub(crate) struct ClientReply<A: Actor> {
     pub(crate) from: NodeId,
     pub(crate) round: u32,
     pub(crate) body: ReplyBody<A::Response>,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum ReplyBody<R> {
-    Response(R),
-    Refusal,
-    Redirect(NodeId),
 }
 
 impl<A: Actor> Operations<A> {

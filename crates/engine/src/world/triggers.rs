@@ -14,7 +14,7 @@ use crate::outcome::FaultRecord;
 use crate::random::mix;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
-use crate::trace::StateSummary;
+use crate::state_summary::StateSummary;
 
 /// What waits for each action. Outer vectors are indexed by fact or message kind.
 #[derive(Clone, Debug, Default)]

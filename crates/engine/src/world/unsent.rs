@@ -14,7 +14,7 @@ use crate::schedule::{Event, Schedule};
 use crate::script::Fate;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey};
-use crate::waits::Delay;
+use crate::wait_causes::Delay;
 
 /// When a message leaves its sender, and what it waits for on an ordered link.
 #[derive(Clone, Copy, Debug)]

@@ -9,7 +9,8 @@ use super::node::{Ctx, resource_node};
 use super::options::{Mistake, Options, Service};
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 use std::collections::VecDeque;
 
 /// A client's update, which adds `amount` to the counter under `key`.

@@ -2,7 +2,8 @@
 
 use super::IntoFinding;
 use quorate_check::eventual;
-use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
+use quorate_engine::actor::UpdateGuarantee;
+use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;

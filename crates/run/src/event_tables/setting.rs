@@ -2,7 +2,7 @@
 
 use super::table::{EventTable, table};
 use crate::run::logged::LoggedRun;
-use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::actor::UpdateGuarantee;
 use quorate_engine::event_log::EventLog;
 use quorate_engine::{NodeId, Time};
 use quorate_scenario::plan::Plan;

@@ -15,7 +15,8 @@ use crate::states::{StateInterval, has_epoch, highlights_roles, is_status_change
 use crate::svg::{Anchor, bold_text_width, text_width};
 use crate::twins::{acting_node, original_of, twin_periods};
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::trace::{StateSummary, TraceEventKind};
+use quorate_engine::state_summary::StateSummary;
+use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{NodeId, Time};
 
 /// More facts would hide the messages.

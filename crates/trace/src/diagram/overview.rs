@@ -11,8 +11,8 @@ use crate::svg::{Anchor, bold_text_width, text_width, wrap_to_width};
 use crate::{RunInfo, node_name};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::fault::Fault;
+use quorate_engine::state_summary::StateSummary;
 use quorate_engine::time::{MILLISECOND, Nanos, format_duration};
-use quorate_engine::trace::StateSummary;
 use quorate_engine::{NodeId, Time};
 
 /// With more operations before its failure, a run is shown only from the last faults before the evidence, and with the

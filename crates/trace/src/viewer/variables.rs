@@ -7,7 +7,8 @@ use crate::node_states::{changes, private_rows};
 use quorate_engine::NodeId;
 use quorate_engine::collections::{ChunkSet, HashMap};
 use quorate_engine::state::Datum;
-use quorate_engine::trace::{StateSummary, Trace, TraceEventKind};
+use quorate_engine::state_summary::StateSummary;
+use quorate_engine::trace::{Trace, TraceEventKind};
 use serde_json::{Value, json};
 
 /// The viewer shows the end of a longer log.

@@ -8,12 +8,13 @@ use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::random::Draw;
+use crate::reply::ReplyBody;
 use crate::schedule::Schedule;
 use crate::script::NodeDraw;
 use crate::time::Nanos;
 use crate::timers::Timer;
+use crate::world::World;
 use crate::world::twins::Side;
-use crate::world::{ReplyBody, World};
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(in crate::world) fn apply_twin_effects(&mut self, id: NodeId, mut chain: Chain, effects: Vec<Effect<A>>) {

@@ -11,7 +11,6 @@ mod recording;
 mod replicas;
 
 use super::World;
-use super::operations::ReplyBody;
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
 use crate::chain::Chain;
@@ -21,6 +20,7 @@ use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
 use crate::link::{DropCause, LinkClass};
 use crate::queue::Key;
+use crate::reply::ReplyBody;
 use crate::retries::RetryCause;
 use crate::schedule::Schedule;
 use crate::time::{Nanos, Time};

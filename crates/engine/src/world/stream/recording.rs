@@ -9,8 +9,9 @@ use crate::ledger::Observer;
 use crate::link::LinkClass;
 use crate::message::Message;
 use crate::schedule::Schedule;
+use crate::state_summary::StateSummary;
 use crate::timers::Timer;
-use crate::trace::{MessageContent, MessageHeader, StateSummary, TraceEventKind};
+use crate::trace::{MessageContent, MessageHeader, TraceEventKind};
 use crate::world::World;
 use crate::world::deliver::continuation_number;
 

@@ -9,7 +9,8 @@ use crate::{
     resend_or_handle,
 };
 use quorate::prelude::*;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {

@@ -7,7 +7,8 @@ use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
 use crate::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {

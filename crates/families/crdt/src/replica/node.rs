@@ -15,7 +15,7 @@ use super::writes::{PendingWrite, groups_writes};
 use crate::generations::{higher_generation, unused_generation};
 use quorate::costs::CostChecks;
 use quorate_engine::actions::ActionCheck;
-use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::actor::UpdateGuarantee;
 use quorate_engine::state::{InitialError, State, StateVariable};
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};

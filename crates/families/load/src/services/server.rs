@@ -11,7 +11,8 @@ use super::scaling::Workers;
 use super::shutdown::Phase;
 use quorate::objects::job::Response;
 use quorate::prelude::*;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 
 /// Over 30 years. It keeps a huge job from overflowing the clock.
 const SERVICE_TIME_MAX: Nanos = 1 << 60;

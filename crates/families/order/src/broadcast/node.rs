@@ -9,16 +9,15 @@ use super::hold_back_queue::{Announcement, HoldBackQueue};
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
 use super::waits::Waits;
-use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
-use crate::state;
+use crate::{MessageId, state};
 use quorate::costs::CostChecks;
 use quorate::dense_map::DenseMap;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
-use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::actor::UpdateGuarantee;
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 

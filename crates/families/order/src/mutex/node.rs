@@ -8,7 +8,8 @@ use quorate::costs::CostChecks;
 use quorate::links::inspection::early_arrivals;
 use quorate::prelude::*;
 use quorate_engine::state::{Datum, State, StateVariable};
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 use std::collections::VecDeque;
 
 type Ctx<'a, A> = Context<'a, Node<A>>;

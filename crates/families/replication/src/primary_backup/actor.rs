@@ -7,7 +7,7 @@ use super::replica::Replica;
 use super::view_server::ViewServer;
 use quorate::machine::{Request, Response};
 use quorate_engine::ActionCheck;
-use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::actor::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -9,7 +9,8 @@ use super::placement::SlotTable;
 use crate::resending::Age;
 use quorate::machine::{Access, Request, Response};
 use quorate::prelude::*;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Shard {

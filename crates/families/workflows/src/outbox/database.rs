@@ -5,7 +5,8 @@ use super::message::{Event, Record, Row, TimerId, Write};
 use super::options::{Mistake, Settings};
 use quorate::objects::register::Response;
 use quorate::prelude::*;
-use quorate_engine::waits::{Delay, begin_wait, end_wait};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{begin_wait, end_wait};
 use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -3,7 +3,7 @@
 use super::Bill;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
-use quorate_engine::waits::Delay;
+use quorate_engine::wait_causes::Delay;
 use quorate_run::run::trace_seed;
 use quorate_scenario::numbers::{format_count, format_nanos};
 

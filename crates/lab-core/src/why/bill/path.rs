@@ -5,7 +5,8 @@
 //! that chain, and continues there. An update visits a replica when the replica gains it.
 
 use quorate_engine::outcome::OperationOutcome;
-use quorate_engine::waits::{Awaited, Delay, MessageName, Step, StepId, WaitGraph};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{Awaited, MessageName, Step, StepId, WaitGraph};
 use quorate_engine::{Nanos, NodeId, OpId, Time, UpdateId};
 
 /// The steps of other work that one wait follows. Without a limit, each operation in a queue would follow all those before it.

@@ -2,7 +2,8 @@
 
 use super::path::Item;
 use quorate_engine::trace::{TraceEvent, TraceEventKind, TracedOperation};
-use quorate_engine::waits::{Awaited, Delay, MessageName, Step, WaitGraph};
+use quorate_engine::wait_causes::Delay;
+use quorate_engine::waits::{Awaited, MessageName, Step, WaitGraph};
 use quorate_engine::{Nanos, NodeId};
 use quorate_run::run::logged::LoggedRun;
 use quorate_scenario::numbers::{count_with_noun, format_nanos};

@@ -38,29 +38,29 @@ pub struct TimerStorm {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Firing {
-    pub(super) node: NodeId,
-    pub(super) timer: u8,
-    pub(super) delay: Nanos,
+pub(crate) struct Firing {
+    pub(crate) node: NodeId,
+    pub(crate) timer: u8,
+    pub(crate) delay: Nanos,
 }
 
 /// How far a run has come.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Progress {
-    pub(super) at: Time,
+pub(crate) struct Progress {
+    pub(crate) at: Time,
     /// Pending events count too, because messages that timers send may fill the memory before the first arrives.
-    pub(super) scheduled_count: u64,
-    pub(super) operation_count: u64,
+    pub(crate) scheduled_count: u64,
+    pub(crate) operation_count: u64,
 }
 
 /// An entry of the queue that a node has handled.
-pub(super) struct HandledEntry {
+pub(crate) struct HandledEntry {
     /// The node that scheduled the entry, and its sequence number for it.
-    pub(super) source: (NodeId, u32),
-    pub(super) node: NodeId,
-    pub(super) fired_timer: Option<u8>,
+    pub(crate) source: (NodeId, u32),
+    pub(crate) node: NodeId,
+    pub(crate) fired_timer: Option<u8>,
     /// The sequence numbers of the entries that the handler has scheduled.
-    pub(super) sequences: Range<u32>,
+    pub(crate) sequences: Range<u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,7 +104,7 @@ impl Chains {
     }
 }
 
-pub(super) struct TimerStormDetector {
+pub(crate) struct TimerStormDetector {
     limits: TimerStormLimits,
     end: Time,
     handlers_per_node: usize,
@@ -117,7 +117,7 @@ pub(super) struct TimerStormDetector {
 
 impl TimerStormDetector {
     /// Without `limits`, it never follows a run.
-    pub(super) fn new(nodes: u32, duration: Nanos, limits: Option<TimerStormLimits>) -> TimerStormDetector {
+    pub(crate) fn new(nodes: u32, duration: Nanos, limits: Option<TimerStormLimits>) -> TimerStormDetector {
         let mut limits = limits.unwrap_or(TimerStormLimits { events: u64::MAX, ..TimerStormLimits::COMPILED });
         if duration <= 1 && limits.events != u64::MAX {
             limits.events = TRIAL_EVENTS;
@@ -136,18 +136,18 @@ impl TimerStormDetector {
 
     /// Whether [`Self::follow`] must see each entry.
     #[inline]
-    pub(super) fn is_following(&self) -> bool {
+    pub(crate) fn is_following(&self) -> bool {
         self.chains.is_some()
     }
 
     /// Whether a chain may yet turn out to be a storm.
-    pub(super) fn has_chain(&self) -> bool {
+    pub(crate) fn has_chain(&self) -> bool {
         self.chains.as_ref().is_some_and(|chains| chains.length_max >= CHAIN_LENGTH_MIN)
     }
 
     /// Starts to follow the run if the last lap was too slow.
     #[inline]
-    pub(super) fn check_pace(&mut self, now: Progress) {
+    pub(crate) fn check_pace(&mut self, now: Progress) {
         if now.scheduled_count >= self.lap_end && !self.is_following() {
             self.end_lap(now);
         }
@@ -177,7 +177,7 @@ impl TimerStormDetector {
     }
 
     /// Returns a timer of the chain if that has become a storm.
-    pub(super) fn follow(&mut self, entry: HandledEntry, now: Progress) -> Option<Firing> {
+    pub(crate) fn follow(&mut self, entry: HandledEntry, now: Progress) -> Option<Firing> {
         let chains = self.chains.as_mut()?;
         let start = chains.start;
         let followed_count = now.scheduled_count.saturating_sub(start.scheduled_count);

@@ -8,7 +8,7 @@ use crate::time::{Nanos, Time};
 use std::ops::Range;
 
 /// How often the simulator asks whether a census is due.
-pub(super) const ENTRIES_PER_STORM_CHECK: u64 = 128;
+pub(crate) const ENTRIES_PER_STORM_CHECK: u64 = 128;
 
 const FIRST_CENSUS: u64 = 256;
 /// Copies of the same messages are a storm only in a queue of this length, and only if each link carries this many copies of each.
@@ -36,7 +36,7 @@ pub struct Storm {
 }
 
 /// The messages in flight at one moment.
-pub(super) struct Census {
+pub(crate) struct Census {
     at: Time,
     queue_length: u64,
     count: u64,
@@ -47,13 +47,13 @@ pub(super) struct Census {
 }
 
 impl Census {
-    pub(super) fn new(at: Time, queue_length: usize) -> Census {
+    pub(crate) fn new(at: Time, queue_length: usize) -> Census {
         let (queue_length, contents) = (queue_length as u64, Some(ChunkMap::new()));
         Census { at, queue_length, count: 0, depth_sum: 0, counts_by_kind: Vec::new(), contents }
     }
 
     #[inline(never)]
-    pub(super) fn add(&mut self, kind: usize, depth: u16, digest: &dyn Fn() -> u64) {
+    pub(crate) fn add(&mut self, kind: usize, depth: u16, digest: &dyn Fn() -> u64) {
         self.count += 1;
         self.depth_sum += u64::from(depth);
         self.counts_by_kind.resize(self.counts_by_kind.len().max(kind + 1), 0);
@@ -83,7 +83,7 @@ impl Census {
     }
 }
 
-pub(super) struct StormDetector {
+pub(crate) struct StormDetector {
     /// A census is due if the length of the queue is outside this range.
     calm_lengths: Range<u64>,
     restart_count: u32,
@@ -96,7 +96,7 @@ pub(super) struct StormDetector {
 
 impl StormDetector {
     /// Without a `queue_max`, it never asks for a census.
-    pub(super) fn new(nodes: u32, duration: Nanos, queue_max: Option<u64>) -> StormDetector {
+    pub(crate) fn new(nodes: u32, duration: Nanos, queue_max: Option<u64>) -> StormDetector {
         let links = u64::from(nodes).pow(2).max(1);
         let queue_max = queue_max.filter(|queue_max| links <= queue_max * HOPELESS_FACTOR);
         let next_census = if queue_max.is_some() { FIRST_CENSUS } else { u64::MAX };
@@ -111,12 +111,12 @@ impl StormDetector {
     }
 
     #[inline]
-    pub(super) fn wants_census(&self, queue_length: usize) -> bool {
+    pub(crate) fn wants_census(&self, queue_length: usize) -> bool {
         !self.calm_lengths.contains(&(queue_length as u64))
     }
 
     /// `name_of` gives the name of a kind of message.
-    pub(super) fn judge(&mut self, census: Census, name_of: &dyn Fn(usize) -> &'static str) -> Option<Storm> {
+    pub(crate) fn judge(&mut self, census: Census, name_of: &dyn Fn(usize) -> &'static str) -> Option<Storm> {
         let length = census.queue_length;
         assert!(!self.calm_lengths.contains(&length), "a census of {length} entries is not due");
         if length < self.calm_lengths.start {
