@@ -6,8 +6,9 @@ use crate::common::{
 use quorate::prelude::Verdict;
 use quorate_harness::judge::verdict::WORDING;
 use quorate_harness::judge::{Finding, Status};
+use quorate_harness::metric_info::Nature;
 use quorate_harness::options::OptionType;
-use quorate_harness::registry::{Nature, Protocol};
+use quorate_harness::registry::Protocol;
 use quorate_protocols::registry::protocols;
 use quorate_run::run::{RunReport, Unanswered, Verify, run_seed};
 use quorate_scenario::expect::{RunResults, VerdictStatus};

@@ -5,7 +5,6 @@
 use crate::id::NodeId;
 use crate::time::Time;
 use std::fmt::Debug;
-use std::hash::Hash;
 
 /// A property that was violated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -1,13 +1,20 @@
 //! The [`Declaration`] trait, which describes a protocol to the registry, to scenarios and to reports.
 
+use crate::check_info::CheckInfo;
 use crate::history::HistoryAdapter;
+use crate::job::{ClientOperation, Job, Report};
 use crate::judge::{CasesOfChecks, SESSION_GUARANTEES};
+use crate::laws::Laws;
+use crate::metric_info::{MetricInfo, ObservedMetrics};
+use crate::mistakes::Variant;
 use crate::objects::Object;
-use crate::observed::{MetricList, ObservedMetrics};
+use crate::observed::MetricList;
 use crate::options::{Field, OptionError, OptionRules, Options};
 use crate::parts::PartTable;
-use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
-use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
+use crate::registry::Protocol;
+use crate::run;
+use crate::run::{CONVERGES, DIGESTS_MATCH_STATES};
+use crate::run_view::RunView;
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::nemesis::FaultModel;
@@ -198,7 +205,7 @@ impl Protocol {
             checks: CheckList::<D>::ALL,
             action_checks: CheckList::<D>::ACTIONS,
             cost_checks: CheckList::<D>::COSTS.split_at(D::Actor::COST_CHECKS.checks().len()).0,
-            order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::orders::CHECKS } else { &[] },
+            order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::delivery_order::CHECKS } else { &[] },
             read_checks: CheckList::<D>::READS,
             cases: D::CASES,
             timed_checks: D::TIMED_CHECKS,

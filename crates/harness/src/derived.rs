@@ -1,12 +1,14 @@
 //! Re-exports the items that the derive macros refer to in generated code.
 
+pub use crate::job::Job;
 pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
 pub use crate::measurements::{add_measurement, count_metrics, join_metrics};
+pub use crate::metric_info::{MetricInfo, Nature, ObservedMetrics};
+pub use crate::mistakes::{Exemption, SharedTest, Variant};
 pub use crate::options::{
     Choice, Choices, Field, OptionError, OptionRules, OptionType, OptionalMistake, Options, Tuning, Variants, conditions,
     count_fields, join_fields, planted_mistake, read_choice,
 };
-pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};
 pub use quorate_engine::datum::Datum;
 pub use quorate_engine::fact_fields::{FactField, ReadFactField};
 pub use quorate_engine::latency::Distribution;

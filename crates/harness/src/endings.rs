@@ -1,7 +1,7 @@
 //! Helps a family to say how a run has ended, from the states of its live nodes.
 
-use crate::registry::{Report, ReportDetail};
-use crate::run::RunView;
+use crate::job::{Report, ReportDetail};
+use crate::run_view::RunView;
 use quorate_check::wording::{group_thousands, join_with_and};
 use quorate_engine::groups::group_in_order;
 use quorate_engine::state::Datum;

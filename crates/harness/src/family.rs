@@ -1,8 +1,9 @@
 //! A family: protocols that solve one problem, and share their checks and a crate.
 
 use crate::footprint::Footprint;
+use crate::mistakes::{Exemption, SharedTest, Variant};
 use crate::options::Values;
-use crate::registry::{Protocol, Variant};
+use crate::registry::Protocol;
 use quorate_engine::Roles;
 
 /// Derives the nodes and their roles from the options of a protocol, or returns `None` if the scenario decides them. The roles must
@@ -95,35 +96,7 @@ pub struct PlantedRun {
     pub is_own_scenario: bool,
 }
 
-/// A test that every planted mistake of a family must fail, unless the mistake is exempt.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum SharedTest {
-    /// Simulations with the faults and workloads that all protocols face, and default options.
-    Worlds,
-    /// An exhaustive search of two updates on two nodes, up to eight steps.
-    Search,
-}
-
-/// States why a shared test cannot expose a planted mistake. `#[exempt]` on the mistake declares it.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct Exemption {
-    /// The mistake.
-    pub variant: Variant,
-    /// The test that cannot expose it.
-    pub test: SharedTest,
-    /// What the mistake needs, and the test lacks.
-    pub reason: &'static str,
-    /// The protocols to which the exemption is limited. If empty, it applies to all that have the mistake.
-    pub only: &'static [&'static str],
-}
-
 impl Exemption {
-    pub const fn new(variant: Variant, test: SharedTest, reason: &'static str, only: &'static [&'static str]) -> Exemption {
-        Exemption { variant, test, reason, only }
-    }
-
     /// Whether the exemption is about this mistake of this protocol. Different mistakes of a family may have the same name.
     pub fn covers(&self, protocol: &Protocol, variant: &Variant) -> bool {
         (self.variant.name, self.variant.summary) == (variant.name, variant.summary)

@@ -1,6 +1,6 @@
 //! A hash of a map that follows each change in constant time. See `report_fingerprint`.
 
-use crate::registry::{Job, JobError, Report};
+use crate::job::{Job, JobError, Report};
 use quorate_engine::{Actor, Context, Wire};
 
 /// The wrapping sum of the hashes of a map's entries.

@@ -1,7 +1,7 @@
 //! Lets planned updates write the values that a scenario gives. A request with the number n writes the value n + 1, so it is enough
 //! to choose the numbers.
 
-use crate::registry::{ClientOperation, Job, JobError};
+use crate::job::{ClientOperation, Job, JobError};
 use quorate_engine::setup::PlannedOperation;
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::written_value;

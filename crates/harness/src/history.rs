@@ -1,7 +1,7 @@
 //! Turns the client operations of a run into a [`History`], the input of the consistency checkers and of history exports.
 
 use crate::objects::Object;
-use crate::run::RunView;
+use crate::run_view::RunView;
 use quorate_check::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };

@@ -1,7 +1,7 @@
 //! What the crates above must know about the protocol whose nodes are real programs. Its runs are slow, and its kinds of message
 //! are known only at run time.
 
-use crate::registry::CheckInfo;
+use crate::check_info::CheckInfo;
 use quorate_engine::LeaderQuorum;
 use quorate_engine::collections::ChunkSet;
 use std::sync::{Mutex, PoisonError};

@@ -1,9 +1,9 @@
 //! Validates a scenario's `[initial]`, and sets aside the checks that need the missing past.
 
 use crate::declaration::{Declaration, OptionsOf};
+use crate::job::{Job, JobError, Report};
 use crate::judge::Finding;
 use crate::options::OptionError;
-use crate::registry::{Job, JobError, Report};
 use crate::run::{CONVERGES, DIGESTS_MATCH_STATES};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::setup::Setup;

@@ -14,9 +14,10 @@ mod rules;
 pub mod verdict;
 
 use super::machine::{Access, Object, Request, Response};
+use crate::check_info::CheckInfo;
 use crate::history::{self, HistoryAdapter};
-use crate::registry::{CheckInfo, Job, Report};
-use crate::run::RunView;
+use crate::job::{Job, Report};
+use crate::run_view::RunView;
 use quorate_check::budget::Budget;
 use quorate_check::history::{Act, Answer, Call, History, Model, Outcome, ReadResult, Value, ValueTable};
 use quorate_check::{checks, durable, linearizable, sessions};

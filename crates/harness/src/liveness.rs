@@ -1,11 +1,12 @@
 //! Metrics of liveness, and the conditions of a run under which protocols promise it.
 
+use crate::job::Report;
 use crate::judge::{Finding, ServesObject};
 use crate::machine::Request;
 use crate::measurements::limits::after_last_fault;
 use crate::measurements::measured::{note_omission, omissions_of};
-use crate::registry::{MetricInfo, Report};
-use crate::run::RunView;
+use crate::metric_info::MetricInfo;
+use crate::run_view::RunView;
 use quorate_engine::fault::Fault;
 use quorate_engine::link::DropCause;
 use quorate_engine::operation_status::OperationStatus;

@@ -9,7 +9,7 @@ pub use measured::{Measured, MetricSet};
 pub use units::Units;
 pub use waits::Waits;
 
-use crate::registry::MetricInfo;
+use crate::metric_info::MetricInfo;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::observations::Observable;
 use quorate_engine::{MessagePurpose, Nanos};

@@ -90,3 +90,9 @@ impl Nature {
         }
     }
 }
+
+/// The metrics of one observed quantity, as `#[derive(Metric)]` declares them: the mean, under the quantity's own name, and those
+/// with the suffixes `_p50`, `_p90`, `_p99`, `_p999`, `_max`, `_count` and `_sum`.
+pub type ObservedMetrics = [MetricInfo; STATISTICS];
+
+const STATISTICS: usize = 8;

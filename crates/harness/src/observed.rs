@@ -1,18 +1,13 @@
 //! Turns the values that a protocol observes into metrics: their mean, percentiles, maximum, number and sum.
 
 use crate::declaration::Declaration;
+use crate::job::Report;
 use crate::measurements::measured::note_omission;
-use crate::registry::{MetricInfo, Report};
+use crate::metric_info::{MetricInfo, ObservedMetrics};
 use quorate_engine::observations::Summary;
 use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND};
-
-/// The metrics of one observed quantity, as `#[derive(Metric)]` declares them: the mean, under the quantity's own name, and those
-/// with the suffixes `_p50`, `_p90`, `_p99`, `_p999`, `_max`, `_count` and `_sum`.
-pub type ObservedMetrics = [MetricInfo; STATISTICS];
-
-const STATISTICS: usize = 8;
 
 /// Adds the statistics of the `declared` quantities to the report.
 pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {

@@ -9,7 +9,8 @@ mod tables;
 pub mod tuning;
 mod value;
 
-use crate::registry::{Exemption, Job, Variant};
+use crate::job::Job;
+use crate::mistakes::{Exemption, Variant};
 pub use field::{Choice, Field, OptionType};
 pub use join::{count_fields, join_fields};
 pub(crate) use join::{count_items, join_items};

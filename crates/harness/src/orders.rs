@@ -1,42 +1,14 @@
 //! The orders of delivery that a scenario can demand of any broadcast (Hadzilacos and Toueg 1994, §3). They are judged only if the
 //! scenario expects them, and also at nodes that crash later.
 
+use crate::delivery_order::{CHECKS, DeliveryOrder};
+use crate::job::{Job, Report};
 use crate::judge::Finding;
 use crate::options::OptionRules;
-use crate::registry::{CheckInfo, Job, Report};
-use quorate_check::order::{Action, Event, Process, Property, Run, Scope, find_disorder};
+use quorate_check::order::{Action, Event, Process, Run, find_disorder};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::deliveries::DeliveryEvent;
 use quorate_engine::{NodeId, UpdateId};
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DeliveryOrder {
-    Fifo,
-    Causal,
-    Total,
-}
-
-pub(crate) const CHECKS: &[CheckInfo] = &[
-    CheckInfo::new("fifo-order", "a node delivers a message only after all earlier ones of its sender"),
-    CheckInfo::new("causal-order", "a node delivers a message only after all that its sender had broadcast or delivered before"),
-    CheckInfo::new("total-order", "any two nodes that both deliver two messages do so in the same order"),
-];
-
-impl DeliveryOrder {
-    pub const ALL: [DeliveryOrder; 3] = [DeliveryOrder::Fifo, DeliveryOrder::Causal, DeliveryOrder::Total];
-
-    pub fn check(self) -> &'static str {
-        CHECKS[self as usize].name
-    }
-
-    pub fn adjective(self) -> &'static str {
-        ["FIFO", "causal", "total"][self as usize]
-    }
-
-    fn property(self) -> Property {
-        [Property::Fifo, Property::Causal, Property::TotalOrder][self as usize](Scope::All)
-    }
-}
 
 /// Says which order the protocol's check `ordered` stands for.
 pub fn declare_promised_order(rules: &mut OptionRules, order: DeliveryOrder) {

@@ -2,9 +2,9 @@
 
 #![warn(missing_docs)]
 
+use crate::job::Report;
 use crate::measurements::{Measurements, percentile, ratio};
 use crate::options::metric_of_table;
-use crate::registry::Report;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::{Nanos, seconds};

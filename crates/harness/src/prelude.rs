@@ -1,20 +1,23 @@
 //! Everything that a protocol usually needs: `use quorate::prelude::*;`.
 
+pub use crate::check_info::CheckInfo;
 pub use crate::declaration::Declaration;
 pub use crate::hash_ring::HashRing;
 pub use crate::history::HistoryAdapter;
+pub use crate::job::{Check, ClientOperation, Job, Report};
 pub use crate::judge::{Cases, CasesOfChecks, IntoFinding};
+pub use crate::laws::{Law, Laws, Way};
 pub use crate::links::{LinkKinds, LinkOptions, Links, Packet};
 pub use crate::measurements::{Measured, Measurements, MetricSet, Units, Waits};
+pub use crate::metric_info::{MetricInfo, ObservedMetrics};
+pub use crate::mistakes::Variant;
 pub use crate::objects::{self, Object};
 pub use crate::options::{Field, OptionError, OptionValue, Options, Tuning, Values};
 pub use crate::outbox::Outbox;
 pub use crate::parts::{PartColumn, PartTable};
-pub use crate::registry::{
-    Check, CheckInfo, ClientOperation, Job, Law, Laws, MetricInfo, ObservedMetrics, Protocol, Registry, Report, Variant, Way,
-};
+pub use crate::registry::{Protocol, Registry};
 pub use crate::rounds::{Quorum, Rounds, majority};
-pub use crate::run::RunView;
+pub use crate::run_view::RunView;
 pub use crate::unique::IdGenerator;
 pub use crate::version_vector::VersionVector;
 pub use quorate_check::Verdict;

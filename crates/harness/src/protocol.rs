@@ -2,13 +2,17 @@
 
 #![warn(missing_docs)]
 
+use crate::check_info::CheckInfo;
 #[cfg(doc)]
 use crate::declaration::Declaration;
 use crate::hosted::{FOLDER, INVARIANTS, PYTHON};
+use crate::job::{Job, JobError, Replayed, Report, Traced};
 use crate::judge::CasesOfChecks;
+use crate::laws::Laws;
+use crate::metric_info::MetricInfo;
+use crate::mistakes::Variant;
 use crate::options::{Field, OptionRules, Values};
 use crate::parts::PartTable;
-use crate::registry::{CheckInfo, Job, JobError, Laws, MetricInfo, Replayed, Report, Traced, Variant};
 use quorate_engine::exploration::SearchBounds;
 use quorate_engine::explore::SearchResult;
 use quorate_engine::fact::FactKind;

@@ -1,8 +1,9 @@
 //! A registered protocol, with what is derived from it only once for all plans and seeds.
 
+use crate::check_info::CheckInfo;
 use crate::hosted::{CHECK, OWN_CHECK};
 use crate::options::{OptionRules, OptionValue, Values};
-use crate::registry::{CheckInfo, Protocol};
+use crate::registry::Protocol;
 use quorate_engine::FactKind;
 use std::fmt;
 use std::ops::Deref;

@@ -1,9 +1,9 @@
 //! The option `reclaim-space` of the protocols that write snapshots. Without it, their
 //! [`retention`](quorate_engine::Actor::retention) keeps all records.
 
+use crate::job::Job;
 use crate::options::conditions::custom;
 use crate::options::{Field, OptionRules, Tuning};
-use crate::registry::Job;
 
 pub const RECLAIM_SPACE: Field = Field::flag(
     "reclaim-space",

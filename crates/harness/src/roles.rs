@@ -1,7 +1,7 @@
 //! Matches the roles of a scenario with those that its protocol declares.
 
+use crate::job::JobError;
 use crate::options::OptionError;
-use crate::registry::JobError;
 use quorate_engine::setup::Setup;
 use quorate_engine::{NodeSet, Roles};
 

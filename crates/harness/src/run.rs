@@ -4,13 +4,15 @@
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 //! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
+use crate::check_info::CheckInfo;
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
+use crate::job::{ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::judge::difference::describe_difference;
 use crate::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::objects::Object;
 use crate::options::OptionError;
 pub use crate::options::unknown_variant;
-use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
+use crate::run_view::RunView;
 use crate::{given_values, history, initial, judge, liveness, observed, roles};
 use quorate_check::history::{History, Model};
 use quorate_check::{Verdict, eventual};
@@ -30,39 +32,6 @@ use quorate_engine::workload::AdminCommand;
 use quorate_engine::{Actor, Monitor, NodeId, NodeSet};
 use std::fmt::Debug;
 use std::rc::Rc;
-
-/// The view of a finished run from which a protocol writes its part of the report. The engine's outcome is in the [`Report`].
-pub struct RunView<'a, A: Actor> {
-    /// Nodes that were byzantine at any time, in ascending order.
-    pub byzantine_nodes: &'a [NodeId],
-    pub job: &'a Job<'a>,
-    pub options: &'a A::Options,
-    /// The final state of each node, or `None` if it is down.
-    pub replicas: &'a [Option<A>],
-    /// Indexed by operation: the request, and the response if there was one.
-    pub client_calls: &'a [(A::Request, Option<A::Response>)],
-    /// The facts (events) that actors reported, in order, each with its time and node. Only those declared as
-    /// `not_stored` or `monitor_only` are omitted, however long the run is.
-    pub facts: &'a [(quorate_engine::Time, NodeId, A::Fact)],
-    /// For each fact, the length of the longest chain of messages that led to it.
-    pub causal_depths: &'a [u16],
-    /// The monitor in its final state. It has seen all facts, including those omitted from `facts`.
-    pub monitor: &'a A::Monitor,
-}
-
-impl<A: Actor> RunView<'_, A> {
-    /// Builds the JSON for [`Report::evidence`] only if the job asks for it, because that is a significant part of the cost of a
-    /// short run.
-    pub fn details_if_requested(&self, evidence: impl FnOnce() -> serde_json::Value) -> serde_json::Value {
-        if self.job.keep >= ReportDetail::Evidence { evidence() } else { serde_json::Value::Null }
-    }
-
-    /// Replicas that are up and were never byzantine.
-    pub fn live(&self) -> impl Iterator<Item = (u32, &A)> {
-        let running = self.replicas.iter().zip(0..).filter_map(|(replica, node)| replica.as_ref().map(|replica| (node, replica)));
-        running.filter(|(node, _)| self.byzantine_nodes.binary_search(&NodeId(*node)).is_err())
-    }
-}
 
 /// A queue of this length takes at least a gigabyte.
 const STORM_QUEUE_MAX: u64 = 1 << 25;
@@ -410,9 +379,4 @@ fn sample_operations(population: &Population) -> Vec<ClientOperation> {
         }
     }
     samples
-}
-
-/// The error for an operation that the protocol does not support.
-pub fn unsupported_message(operation: &ClientOperation) -> String {
-    format!("the protocol does not support {}; use reads and updates", operation.name())
 }

@@ -1,7 +1,7 @@
 //! Refuses the settings of a scenario that a protocol cannot honour: the first leader, and the size of values.
 
+use crate::job::Job;
 use crate::options::OptionError;
-use crate::registry::Job;
 
 /// The [`OptionError::field`] of errors about the first leader. It is a top-level key of scenarios, not an option.
 pub const FIRST_LEADER: &str = "first-leader";

@@ -7,7 +7,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::spread::Spread;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
-use quorate_protocols::registry::ClientOperation;
+use quorate_harness::job::ClientOperation;
 use quorate_scenario::expect::{Claim, Comparator, Subject};
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::request::Request;
 use crate::scenario::{Host, Problems, Scenario};
 use crate::{controls, many_seeds, one_seed};
-use quorate_harness::registry::ClientOperation;
+use quorate_harness::job::ClientOperation;
 use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 

@@ -5,8 +5,8 @@ use crate::options::invalid;
 use quorate_engine::NodeId;
 use quorate_engine::outcome::RunError;
 use quorate_harness::hosted::COMMAND;
+use quorate_harness::job::JobError;
 use quorate_harness::options::OptionError;
-use quorate_harness::registry::JobError;
 use quorate_host::CountingLoops;
 
 /// A run that repeats needs at most one attempt for each fault, and two for each loop that counts.

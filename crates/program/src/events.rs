@@ -11,7 +11,7 @@ use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Time, Timer, TimerSlot, Wire,
 };
-use quorate_harness::registry::CheckInfo;
+use quorate_harness::check_info::CheckInfo;
 use std::fmt;
 use std::rc::Rc;
 

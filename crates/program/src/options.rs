@@ -17,9 +17,9 @@ use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::body_template::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::hosted::{COMMAND, FOLDER, PROBE, PROBE_EVERY, REAL_TIME, WORKLOAD};
+use quorate_harness::job::Job;
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off, is_on};
 use quorate_harness::options::{Choice, Field, OptionError, OptionRules, OptionType};
-use quorate_harness::registry::Job;
 use std::time::Duration;
 
 const fn choice(name: &'static str, doc: &'static str) -> Choice {

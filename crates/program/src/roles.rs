@@ -4,8 +4,8 @@ use crate::operator::Steps;
 use crate::options::invalid;
 use quorate_engine::{NodeId, NodeSet, Roles};
 use quorate_harness::hosted::COMMAND;
+use quorate_harness::job::Job;
 use quorate_harness::options::{OptionError, OptionValue};
-use quorate_harness::registry::Job;
 use std::net::Ipv4Addr;
 use std::path::{Component, Path};
 

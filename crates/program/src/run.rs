@@ -24,12 +24,15 @@ use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::Run;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{Fact, NodeId};
+use quorate_harness::check_info::{CheckInfo, concat_arrays};
 use quorate_harness::history::history;
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD, leader_quorum_named};
+use quorate_harness::job::{Job, JobError, Report, ReportDetail};
 use quorate_harness::judge::{DeclaredChecks, Finding, IntoFinding, apply_rules};
 use quorate_harness::options::OptionError;
-use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
-use quorate_harness::run::{RunView, build_workload};
+use quorate_harness::registry::Protocol;
+use quorate_harness::run::build_workload;
+use quorate_harness::run_view::RunView;
 use std::rc::Rc;
 
 const NAME: &str = "program";

@@ -8,7 +8,7 @@ pub(crate) enum Abort {
     Input(String),
     /// The machine cannot run Python.
     Machine(String),
-    Job(quorate_harness::registry::JobError),
+    Job(quorate_harness::job::JobError),
     /// A search that ignores the clocks has met a handler that reads one.
     ReadsClocks,
     /// A twin needs a node that has no copy, and so must be rebuilt from its inputs.

@@ -2,16 +2,18 @@
 
 use crate::description::Description;
 use crate::embedded::{Installation, Pool, run_embedded};
-use crate::marshal;
 use crate::objects::Offer;
-use crate::run;
 use crate::value::Value;
 use crate::worker::{Access, Silence, Worker, frame_of, interpreter};
+use crate::{marshal, run};
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::setup::Setup;
+use quorate_harness::check_info::CheckInfo;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
+use quorate_harness::job::{Job, JobError};
+use quorate_harness::metric_info::ObservedMetrics;
 use quorate_harness::problems::kind::ProblemKind;
-use quorate_harness::registry::{CheckInfo, Job, JobError, ObservedMetrics, Protocol};
+use quorate_harness::registry::Protocol;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -6,10 +6,12 @@ use quorate_engine::nemesis::{FaultClass, FaultModel};
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_engine::{FactKind, MessageKind, MessagePurpose};
 use quorate_harness::body_template::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
+use quorate_harness::check_info::CheckInfo;
 use quorate_harness::hosted::{CHECK, FOLDER, INVARIANTS, PYTHON, PYTHON_CONDUCT, intern};
+use quorate_harness::metric_info::{MetricInfo, Nature, ObservedMetrics};
+use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Choice, Field, OptionType};
 use quorate_harness::problems::kind::ProblemKind;
-use quorate_harness::registry::{CheckInfo, MetricInfo, Nature, ObservedMetrics, Variant};
 use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
 use serde::Deserialize;
 

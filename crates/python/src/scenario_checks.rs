@@ -3,8 +3,8 @@
 use crate::class::Class;
 use crate::own::Operations;
 use quorate_harness::hosted::{CHECK, COMMAND};
+use quorate_harness::job::Job;
 use quorate_harness::options::{Field, OptionError};
-use quorate_harness::registry::Job;
 use quorate_program::own::checks::refuse_shell_operators;
 use quorate_program::own::expression::Expression;
 

@@ -6,7 +6,7 @@ use crate::node::Node;
 use crate::session::{Mode, Shared};
 use crate::worker::Access;
 use quorate_engine::outcome::Outcome;
-use quorate_harness::registry::{Job, JobError};
+use quorate_harness::job::{Job, JobError};
 
 /// `change` names what the run has changed, with the remedy.
 pub(crate) fn refuse_shared_state(job: &Job<'_>, session: &Shared, mut change: String, outcome: &Outcome) {

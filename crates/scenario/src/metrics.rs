@@ -11,7 +11,8 @@ pub use traits::Trait;
 
 use crate::statistics::{LatencyScope, Support};
 use crate::units::quoted;
-use quorate_harness::registry::{MetricInfo, Nature, Protocol};
+use quorate_harness::metric_info::{MetricInfo, Nature};
+use quorate_harness::registry::Protocol;
 
 /// The unit in which a metric is measured and reported.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -30,7 +30,11 @@ pub mod parts {
 /// What the functions of a [`Protocol`](crate::prelude::Protocol) take and return.
 pub mod registry {
     #[doc(inline)]
-    pub use quorate_harness::registry::{Family, JobError, Nature, Replayed, ReportDetail, ScheduledOperation};
+    pub use quorate_harness::job::{JobError, Replayed, ReportDetail, ScheduledOperation};
+    #[doc(inline)]
+    pub use quorate_harness::metric_info::Nature;
+    #[doc(inline)]
+    pub use quorate_harness::registry::Family;
 }
 
 /// Resending unanswered requests.

@@ -4,7 +4,8 @@
 use crate::golden::{assert_golden, is_blessing};
 use crate::{Suite, is_thorough, sample, scenarios};
 use quorate_check::Verdict;
-use quorate_harness::registry::{Family, Protocol, Variant};
+use quorate_harness::mistakes::Variant;
+use quorate_harness::registry::{Family, Protocol};
 use quorate_run::run::{Verify, run_seed};
 use std::ops::RangeInclusive;
 

@@ -7,9 +7,9 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_harness::job::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
 use quorate_harness::judge::{Status, finding_of};
 use quorate_harness::options::{OptionValue, Values};
-use quorate_harness::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
 use std::ops::Range;
 
 /// The options that differ from a protocol's defaults.

@@ -3,8 +3,9 @@
 use crate::script::{Overrides, job};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{Report, ScheduledOperation};
 use quorate_harness::options::{OptionType, OptionValue, Values};
-use quorate_harness::registry::{Family, Protocol, Report, ScheduledOperation};
+use quorate_harness::registry::{Family, Protocol};
 use std::path::{Path, PathBuf};
 
 /// Options that a protocol does not have are ignored in all lists.

@@ -10,8 +10,9 @@ use quorate_engine::spread::Spread;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_harness::job::{ClientOperation, Job, Report, ScheduledOperation};
 use quorate_harness::options::{OptionValue, Values};
-use quorate_harness::registry::{ClientOperation, Job, Protocol, Report, ScheduledOperation};
+use quorate_harness::registry::Protocol;
 
 /// The number of replicas in each world.
 pub const NODE_COUNT: u32 = 5;

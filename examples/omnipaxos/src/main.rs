@@ -18,8 +18,8 @@ mod tests {
     use quorate_engine::latency::Distribution;
     use quorate_engine::setup::Setup;
     use quorate_engine::time::{MILLISECOND, SECOND};
+    use quorate_harness::job::{Job, JobError, ReportDetail};
     use quorate_harness::options::Values;
-    use quorate_harness::registry::{Job, JobError, ReportDetail};
 
     fn scenario(file: &str) -> ScenarioTest {
         quorate::scenario(file).with(&PROTOCOL)

@@ -1,12 +1,13 @@
 //! Options, quorum sizes and planted mistakes of PBFT and HotStuff.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
+use quorate::job::Job;
 use quorate::judge::LINEARIZABLE;
 use quorate::machine::Object;
+use quorate::mistakes::Variant as PlantedVariant;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants};
 use quorate::prelude::*;
 use quorate::reclaim_space::RECLAIM_SPACE;
-use quorate::registry::{Job, Variant as PlantedVariant};
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -188,7 +189,7 @@ mod tests {
     fn options(node_count: u32, variant: &str) -> Options {
         let setup =
             quorate_engine::setup::Setup::plain(1, node_count, 1, quorate_engine::latency::Distribution::Constant { ns: 1 });
-        let detail = quorate::registry::ReportDetail::Metrics;
+        let detail = quorate::job::ReportDetail::Metrics;
         let job = Job { setup: &setup, options: &Values::default(), variant, workload: &[], text: None, keep: detail };
         Options::for_algorithm(&job, Algorithm::Pbft).unwrap()
     }

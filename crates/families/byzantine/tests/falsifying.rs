@@ -182,7 +182,7 @@ fn a_replica_that_accepts_a_falsified_proof_is_caught() {
         let is_caught = |variant, seed| {
             let setup = FaultFree { seed, node_count: 4, duration_sec: 3, latency_ms: 1 }.setup();
             let setup = Setup { faults: vec![fault_at(0, liar(0.5))], ..setup };
-            let job = quorate::registry::Job { variant, ..quorate_testkit::script::job(&setup, &options, &workload) };
+            let job = quorate::job::Job { variant, ..quorate_testkit::script::job(&setup, &options, &workload) };
             verdict(&(protocol.run)(&job).expect("the job must be valid"), "valid-proofs").starts_with("violation")
         };
         assert!(!(1..=effort(1, 5)).any(|seed| is_caught("right", seed)), "{}", protocol.name);

@@ -1,7 +1,7 @@
 //! The object of protocols whose clients only ask for timestamps.
 
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 use std::marker::PhantomData;
 
 /// The request: each read and each update of a workload asks for one timestamp.

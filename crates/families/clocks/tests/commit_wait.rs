@@ -6,8 +6,8 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::operation_status::OperationStatus::{Ok, Refused, Unknown};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{Job, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue::Choice;
-use quorate_harness::registry::{Job, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 /// Runs with a bound of 100 ms.

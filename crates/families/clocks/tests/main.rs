@@ -7,8 +7,8 @@ mod sync;
 use quorate_engine::setup::{ClockGroup, Setup};
 use quorate_engine::spread::Spread;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue::{self, Choice, Integer};
-use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Overrides, metric, single_node};
 use quorate_testkit::{Suite, family_tests};
 

@@ -4,8 +4,8 @@ use crate::{MS, SUITE, assert_ms, ms, with_offsets};
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{JobError, Report};
 use quorate_harness::options::OptionValue::{Choice, Integer};
-use quorate_harness::registry::{JobError, Report};
 use quorate_testkit::sample;
 use quorate_testkit::script::*;
 

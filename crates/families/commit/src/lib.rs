@@ -57,9 +57,9 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
+use quorate::job::Job;
 use quorate::options::{OptionError, OptionRules, Options};
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_check::history::{self, ReadResult};
 

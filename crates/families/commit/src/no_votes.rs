@@ -1,10 +1,9 @@
 //! The option `vote-no`: participants that refuse a transaction for a reason of their own.
 
 use crate::{AbortReason, CommonOptions, TxId};
-use quorate::options::OptionError;
-use quorate::options::OptionType;
+use quorate::job::Job;
+use quorate::options::{OptionError, OptionType};
 use quorate::prelude::*;
-use quorate::registry::Job;
 
 const VOTE_NO: Field = Field {
     name: "vote-no",

@@ -1,9 +1,9 @@
 //! Options that all commit protocols share.
 
 use crate::ObjectType;
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate_engine::random::Probability;
 use quorate_engine::workload::{Access, ClientOperation, OperationMix};
 

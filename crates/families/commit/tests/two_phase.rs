@@ -8,8 +8,8 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, RetryPolicy};
+use quorate_harness::job::{ClientOperation, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 /// Nodes 0 to 2 are participants and store keys. The remaining nodes are coordinators.

@@ -7,8 +7,8 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{NodeSet, Time};
+use quorate_harness::job::{Job, ReportDetail};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{Job, ReportDetail};
 use quorate_testkit::effort;
 use quorate_testkit::script::{job, metric};
 

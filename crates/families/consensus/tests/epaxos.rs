@@ -5,7 +5,7 @@ use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::Distribution;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::registry::{Report, ScheduledOperation};
+use quorate_harness::job::{Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 /// A message takes 10 ms, and a forced write 1 ms.

@@ -4,11 +4,11 @@ use quorate_check::Verdict;
 use quorate_check::history::{History, Init, Operation, Outcome, TimeUnit, ValueTable};
 use quorate_consensus::raft::server::Raft;
 use quorate_engine::Time;
+use quorate_harness::job::Check;
 use quorate_harness::judge::{
     LockInterval, READS_WERE_WRITTEN, history_adapter, judge_written, total_order_findings, verdict_of,
 };
 use quorate_harness::machine::{Access, Object, Request, Response};
-use quorate_harness::registry::Check;
 
 /// (client, request, response, start time, end time). A response of `None` means that the outcome is unknown.
 type TestOperation = (i64, Request, Option<Response>, i64, i64);

@@ -7,8 +7,8 @@ use quorate_engine::fault::Fault;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
+use quorate_harness::job::{ClientOperation, Report};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{ClientOperation, Report};
 use quorate_testkit::effort;
 use quorate_testkit::script::*;
 

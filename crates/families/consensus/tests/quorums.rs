@@ -6,8 +6,8 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::JobError;
 use quorate_harness::options::OptionValue::{self, Choice, Integer};
-use quorate_harness::registry::JobError;
 use quorate_testkit::script::*;
 
 const NODES: u32 = 4;

@@ -8,8 +8,8 @@ use super::types::laws::{
     self, LONG_HISTORY_COUNT, LONG_HISTORY_LENGTH_MAX, RequestKind, SHORT_HISTORIES_MAX, SHORT_HISTORY_LENGTH_MAX,
 };
 use super::types::{CrdtConfig, Request, TextEdit};
+use quorate::laws::{Laws, Way as ReplicationStyle};
 use quorate::options::planted_mistake;
-use quorate::registry::{Laws, Way as ReplicationStyle};
 
 /// Tests the laws of a data type with requests of the given kinds. `variant` names a deliberate bug, or is "right" for none.
 pub(super) fn test_laws(kind: CrdtKind, request_kinds: &[RequestKind], variant: &str) -> Laws {

@@ -10,12 +10,13 @@ use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders,
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
 use quorate::endings::{describe_reads, final_values, report_ending};
+use quorate::job::Report;
 use quorate::judge::IntoFinding;
 use quorate::judge::measuring::unless_measuring;
 use quorate::measurements::limits::loss;
 use quorate::measurements::{Measurements, MetricSet, mean_of};
-use quorate::registry::Report;
-use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
+use quorate::run::{CONVERGES, is_refuted, needed_others};
+use quorate::run_view::RunView;
 use quorate_derive::metrics;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::operation_status::OperationStatus;

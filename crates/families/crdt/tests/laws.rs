@@ -2,7 +2,7 @@
 //! would compile each of them a second time.
 
 use quorate_crdt::FAMILY;
-use quorate_harness::registry::Laws;
+use quorate_harness::laws::Laws;
 use quorate_testkit::sample;
 
 const COUNTERS: &[&str] = &["g-counter", "pn-counter", "bounded-counter", "resettable-counter", "event-log", "read-add-write"];

@@ -6,7 +6,7 @@ use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::operation_status::OperationStatus::{Ok, Refused};
 use quorate_engine::setup::Setup;
-use quorate_harness::registry::{ClientOperation, Job, JobError, Report, ScheduledOperation};
+use quorate_harness::job::{ClientOperation, Job, JobError, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 use serde_json::{Value, json};
 

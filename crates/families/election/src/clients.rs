@@ -1,8 +1,8 @@
 //! Client requests in the election protocols: an update stands for work that only the leader may do, and a read asks a node who
 //! the leader is.
 
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {

@@ -12,9 +12,9 @@ use super::promises;
 use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, UniqueLeader};
 use super::role::{Fact, Role};
 use super::timing::TimingOptions;
+use quorate::job::Job;
 use quorate::options::{OptionError, OptionRules};
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate_engine::time::format_duration;
 
 type Ctx<'a> = Context<'a, LeaseNode>;

@@ -4,12 +4,12 @@
 use super::role::Fact;
 use super::synchrony::find_synchrony_violation;
 use super::timeline::{self, Election, Overlap, Status, Timeline};
+use quorate::job::{Job, ReportDetail};
 use quorate::judge::overdue;
 use quorate::measurements::limits::since_last_fault;
 use quorate::measurements::measured::omitting;
 use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
-use quorate::registry::{Job, ReportDetail};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::omissions::{Limit, Omission};
 use quorate_engine::outcome::Outcome;

@@ -1,8 +1,8 @@
 //! The timing options that all election protocols share.
 
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = TimingOptions::validate)]

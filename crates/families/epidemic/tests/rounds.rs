@@ -4,8 +4,8 @@
 
 use crate::SUITE;
 use quorate_engine::setup::{Setup, StopCondition};
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, write_at};
 use quorate_testkit::{effort, sample};
 

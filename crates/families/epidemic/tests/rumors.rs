@@ -6,8 +6,8 @@
 use crate::rounds::spread_update;
 use quorate_engine::outcome::StopReason;
 use quorate_engine::setup::StopCondition;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::{Overrides, assert_passed, metric, sent_count};
 

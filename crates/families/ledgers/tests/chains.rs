@@ -6,9 +6,9 @@ use quorate_engine::fault::{Behaviour, Fault, Partition};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::hosted::intern;
+use quorate_harness::job::{Job, JobError, Report, ReportDetail};
 use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{Job, JobError, Report, ReportDetail};
 use quorate_testkit::effort;
 use quorate_testkit::script::{
     FaultFree, Key, ToNode, assert_no_violation, crash_at, fault_at, job, metric, restart_at, single_node, write_at,

@@ -3,8 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_harness::hosted::intern;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
 /// Runs for 20 s with the default timeouts, and one write at the start.

@@ -4,8 +4,8 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MILLISECOND, SECOND};
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
 /// Short enough for the last jobs of the shared worlds to survive several losses.

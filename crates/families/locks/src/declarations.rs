@@ -5,13 +5,13 @@ use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
 use super::renewal::{RENEW, RenewingNode};
 use super::{promises, report};
+use quorate::job::Job;
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants};
 use quorate::prelude::*;
-use quorate::registry::{self, Job};
 use quorate::settings::check_first_leader;
 
 /// The mistake's entry in the protocol registry.
-const fn variant_info(mistake: Mistake) -> registry::Variant {
+const fn variant_info(mistake: Mistake) -> Variant {
     <Mistake as Variants>::VARIANTS[mistake as usize]
 }
 
@@ -63,7 +63,7 @@ impl Declaration for LeaseLock {
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;
-    const VARIANTS: &'static [registry::Variant] = &[
+    const VARIANTS: &'static [Variant] = &[
         variant_info(Mistake::NoFencing),
         variant_info(Mistake::UnfencedReads),
         variant_info(Mistake::ResourceForgetsToken),
@@ -117,8 +117,7 @@ impl Declaration for ReplicatedLock {
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;
-    const VARIANTS: &'static [registry::Variant] =
-        &[variant_info(Mistake::BackupGrants), variant_info(Mistake::ReexecutesDuplicateRead)];
+    const VARIANTS: &'static [Variant] = &[variant_info(Mistake::BackupGrants), variant_info(Mistake::ReexecutesDuplicateRead)];
     const SCENARIOS: &'static [&'static str] = &["locks/failover.toml", "locks/replicated-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
@@ -159,7 +158,7 @@ impl Declaration for RaftLock {
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;
-    const VARIANTS: &'static [registry::Variant] =
+    const VARIANTS: &'static [Variant] =
         &[variant_info(Mistake::GrantBeforeCommit), variant_info(Mistake::NewLeaderIgnoresLeases)];
     const SCENARIOS: &'static [&'static str] =
         &["locks/raft-failover.toml", "locks/server-crashes.toml", "locks/raft-swarm.toml", "course/deputy.toml"];
@@ -202,7 +201,7 @@ impl Declaration for Redlock {
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;
-    const VARIANTS: &'static [registry::Variant] = &[
+    const VARIANTS: &'static [Variant] = &[
         variant_info(Mistake::CountsLeaseFromGrant),
         variant_info(Mistake::CountsDuplicateGrants),
         variant_info(Mistake::DelayFromZero),

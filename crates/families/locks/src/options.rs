@@ -3,9 +3,9 @@
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
+use quorate::job::Job;
 use quorate::options::{Field, OptionError, OptionValue};
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::options as raft;
 

@@ -3,7 +3,7 @@
 use crate::SUITE;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
-use quorate_harness::registry::ClientOperation;
+use quorate_harness::job::ClientOperation;
 use quorate_testkit::script::{FaultFree, crash_at, fault_at, metric, operation_at, restart_at, single_node};
 
 /// Node 1 adds 1. The resource then loses that write, because recovery takes a corrupt last record for a torn one. Node 2 reads

@@ -4,8 +4,8 @@ use crate::SUITE;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
+use quorate_harness::job::{JobError, Report};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{JobError, Report};
 use quorate_testkit::effort;
 use quorate_testkit::script::*;
 

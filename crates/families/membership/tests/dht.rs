@@ -5,8 +5,8 @@ use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, fault_at, finding, metric, read_at};
 

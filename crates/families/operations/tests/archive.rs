@@ -7,9 +7,9 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
+use quorate_harness::job::{Job, Report};
 use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{Job, Report};
 use quorate_testkit::sample;
 use quorate_testkit::script::*;
 

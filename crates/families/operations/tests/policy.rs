@@ -3,8 +3,8 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
+use quorate_harness::job::{ClientOperation, Job, Report};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{ClientOperation, Job, Report};
 use quorate_testkit::script::*;
 
 const UPDATE: ClientOperation = ClientOperation::Update { key: 0, amount: 1 };

@@ -3,8 +3,8 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
 /// Four servers. Each of the eight chunks gets a write in the first second, and node 1 gets one more for each after 5 s.

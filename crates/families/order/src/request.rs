@@ -1,8 +1,8 @@
 //! Client requests shared by all broadcast protocols: broadcast on a channel, or read a channel's deliveries.
 
 use quorate::history::{intern_key, intern_value};
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {

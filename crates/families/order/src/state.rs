@@ -1,8 +1,8 @@
 //! The variables that the broadcasts declare, and what they say at the end of a run.
 
 use quorate::endings::{counted, describe_leftovers, final_values, group_nodes, nodes_with_verb, report_ending, with_exception};
-use quorate::registry::Report;
-use quorate::run::RunView;
+use quorate::job::Report;
+use quorate::run_view::RunView;
 use quorate_engine::state::{Datum, StateVariable};
 use quorate_engine::{Actor, NodeId};
 

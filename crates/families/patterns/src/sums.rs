@@ -1,8 +1,8 @@
 //! A client interface that several protocols share: one grow-only counter (a *sum*) per key.
 
 use quorate::history::intern_key;
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 use std::marker::PhantomData;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]

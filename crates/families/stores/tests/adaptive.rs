@@ -5,7 +5,7 @@ use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::operation_status::OperationStatus::{Ok, Refused};
 use quorate_engine::setup::Setup;
-use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use quorate_harness::job::{ClientOperation, ScheduledOperation};
 use quorate_testkit::script::*;
 
 fn setup() -> Setup {

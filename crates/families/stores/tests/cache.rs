@@ -4,8 +4,8 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{JobError, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue::{self, Choice, Flag, Integer};
-use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 fn ms(count: u64) -> OptionValue {

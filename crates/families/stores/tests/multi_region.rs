@@ -4,8 +4,8 @@ use crate::SUITE;
 use crate::quorum_store::unpromised_violation;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
+use quorate_harness::job::{Report, ScheduledOperation};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 /// A round trip takes 100 ms.

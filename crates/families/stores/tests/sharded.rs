@@ -5,8 +5,8 @@ use quorate_engine::NodeSet;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
+use quorate_harness::job::{ClientOperation, ScheduledOperation};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{ClientOperation, ScheduledOperation};
 use quorate_testkit::sample;
 use quorate_testkit::script::*;
 

@@ -7,8 +7,8 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::setup::{Link, Sites};
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{Report, ScheduledOperation};
 use quorate_harness::options::OptionValue::{Flag, Integer};
-use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 /// A message takes 2 ms within a region and 50 ms between them. A forced write takes 1 ms.

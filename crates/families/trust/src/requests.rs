@@ -1,7 +1,7 @@
 //! The clients of the protocols that face attackers. Each protocol gives updates and reads its own meaning.
 
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(crate) enum Request {

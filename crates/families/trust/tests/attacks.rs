@@ -3,9 +3,9 @@
 use crate::SUITE;
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
 use quorate_engine::operation_status::OperationStatus;
+use quorate_harness::job::{JobError, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue;
 use quorate_harness::options::OptionValue::{Choice, Flag, Integer};
-use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::{
     Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, fault_at, finding, job, metric, read_at, restart_at,
     setup_with_faults, single_node, statuses, write_at,

@@ -1,6 +1,6 @@
 use crate::SUITE;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::Report;
 use quorate_testkit::sample;
 use quorate_testkit::script::{
     FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, setup_with_faults, verdict, write_at,

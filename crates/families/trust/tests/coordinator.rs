@@ -1,7 +1,7 @@
 use crate::SUITE;
 use quorate_engine::setup::Setup;
+use quorate_harness::job::{Job, JobError, Report};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{Job, JobError, Report};
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, job, metric, setup_with_faults, verdict, write_at};
 use quorate_testkit::{effort, sample};
 

@@ -1,7 +1,7 @@
 //! What clients ask of the protocols that agree on values.
 
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(crate) enum Request {

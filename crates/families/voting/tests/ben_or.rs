@@ -1,5 +1,5 @@
 use crate::{Overrides, assert_mean, choice, integer, run};
-use quorate_harness::registry::Report;
+use quorate_harness::job::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, ToNode, metric, sent_count, verdict, write_at};
 

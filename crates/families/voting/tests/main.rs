@@ -7,8 +7,8 @@ mod weighted;
 
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::{JobError, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::script::job;
 use quorate_testkit::{Suite, family_tests};

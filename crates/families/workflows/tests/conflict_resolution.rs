@@ -2,8 +2,8 @@
 
 use crate::SUITE;
 use quorate_engine::operation_status::OperationStatus;
+use quorate_harness::job::{ClientOperation, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue::{Choice, Integer};
-use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, operation_at, statuses, write_at};
 
 fn run(options: &Overrides, workload: &[ScheduledOperation]) -> Report {

@@ -3,8 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::SECOND;
+use quorate_harness::job::{ClientOperation, Job, Report};
 use quorate_harness::options::OptionValue::{Flag, Integer};
-use quorate_harness::registry::{ClientOperation, Job, Report};
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::FAULTY_WORLDS;
 

@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
-use quorate_harness::registry::Report;
+use quorate_harness::job::Report;
 use quorate_testkit::script::{Key, ToNode, assert_passed, crash_at, metric, restart_at, setup_with_faults, verdict, write_at};
 
 fn run(scheduled_ms: u64, faults: Vec<ScheduledFault>) -> Report {

@@ -3,8 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::time::SECOND;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue::{Choice, Duration, Flag, Integer};
-use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
 fn run(options: &Overrides, faults: &[ScheduledFault]) -> Report {

@@ -3,8 +3,8 @@
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::operation_status::OperationStatus::{Ok, Refused, Unknown};
+use quorate_harness::job::{ClientOperation, Report, ScheduledOperation};
 use quorate_harness::options::OptionValue::{Choice, Flag, Integer};
-use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
 fn run(options: &Overrides, faults: &[ScheduledFault], workload: &[ScheduledOperation]) -> Report {

@@ -2,8 +2,8 @@
 
 use crate::SUITE;
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::job::Report;
 use quorate_harness::options::OptionValue::{Choice, Duration};
-use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, metric, write_at};
 use quorate_testkit::seeds::{assert_fails, assert_holds};
 

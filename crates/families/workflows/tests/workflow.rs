@@ -4,9 +4,9 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::SECOND;
+use quorate_harness::job::{ClientOperation, Report};
 use quorate_harness::options::OptionValue;
 use quorate_harness::options::OptionValue::{Duration, Flag, Integer};
-use quorate_harness::registry::{ClientOperation, Report};
 use quorate_testkit::script::*;
 
 fn run(options: &Overrides, faults: &[ScheduledFault], cancel_at_ms: Option<u64>) -> Report {

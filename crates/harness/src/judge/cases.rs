@@ -1,6 +1,6 @@
 //! Counts the cases that a check judged. A check that saw none has not held.
 
-use crate::registry::Job;
+use crate::job::Job;
 use quorate_engine::finding::Finding;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;

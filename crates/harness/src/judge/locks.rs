@@ -3,9 +3,9 @@
 //! both accesses precede every access by a later holder.
 
 use super::{ServesObject, operations};
+use crate::job::Report;
 use crate::machine::{Request, Response};
-use crate::registry::Report;
-use crate::run::RunView;
+use crate::run_view::RunView;
 use quorate_check::Verdict;
 use quorate_check::exclusion::{Access, Section, judge_fencing, judge_sections};
 use quorate_engine::Time;

@@ -1,8 +1,9 @@
 //! Spares a run that only measures the costly checks of its history. The lab withdraws the findings of all other checks afterwards.
 
 use super::{Finding, LockInterval, TOTAL_ORDER_CHECKS, total_order_findings};
+use crate::check_info::CheckInfo;
+use crate::job::Job;
 use crate::machine::Object;
-use crate::registry::{CheckInfo, Job};
 use quorate_check::history::History;
 
 /// What each check finds instead of its result; `None` if the job is judged.

@@ -1,7 +1,8 @@
 //! How a protocol adds its findings to a report.
 
 use super::{IntoFinding, finding_of, verdict_of};
-use crate::registry::{Check, CheckInfo, Report};
+use crate::check_info::CheckInfo;
+use crate::job::{Check, Report};
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};

@@ -6,9 +6,12 @@
 //! Two more rules need further runs, so `quorate-run` applies them: a violation that a longer run cures is undecided, and a fault
 //! excuses only the violations that it causes.
 
-use super::{Cases, CasesOfChecks, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, NOTHING_LOST, READS_WERE_WRITTEN};
-use super::{SESSION_GUARANTEES, STRICT_SERIALIZABLE};
-use crate::registry::{CheckInfo, Job, Report};
+use super::{
+    Cases, CasesOfChecks, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION, NOTHING_LOST, READS_WERE_WRITTEN, SESSION_GUARANTEES,
+    STRICT_SERIALIZABLE,
+};
+use crate::check_info::CheckInfo;
+use crate::job::{Job, Report};
 use quorate_engine::actions::DURABLE_PROMISES;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Period};
 use quorate_engine::finding::{Finding, Status};

@@ -1,6 +1,6 @@
 //! Makes findings from the results of checks, and puts them into words.
 
-use crate::registry::Check;
+use crate::job::Check;
 use quorate_check::Verdict;
 use quorate_check::checks::Judgement;
 use quorate_engine::OpId;

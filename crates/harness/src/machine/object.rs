@@ -1,7 +1,7 @@
 //! The kinds of object that a scenario can choose, and the requests that each kind supports.
 
 use super::{Access, Request};
-use crate::registry::ClientOperation;
+use crate::job::ClientOperation;
 use quorate_derive::Choice;
 
 /// The type of value stored under each key.

@@ -1,7 +1,7 @@
 //! Applies requests to each kind of object, and checks the responses, the digests and the replaced updates.
 
 use super::*;
-use crate::registry::ClientOperation;
+use crate::job::ClientOperation;
 use quorate_engine::random::StreamKey;
 
 const OBJECTS: [Object; 4] = [Object::Kv, Object::ListAppend, Object::Counter, Object::Lock];

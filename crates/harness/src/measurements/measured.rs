@@ -1,7 +1,7 @@
 //! Values that know what they leave out, and the set in which a function with `#[metrics]` returns them.
 
 use super::{Measurements, MetricValue, add_measurement};
-use crate::registry::Report;
+use crate::job::Report;
 use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 

@@ -1,7 +1,7 @@
 //! The job object: requests that only need to be served. They read and change no state, so there is no history to check.
 
 use super::Object;
-use crate::run::unsupported_message;
+use crate::objects::unsupported_message;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_derive::Wire;
 use quorate_engine::workload::ClientOperation;

@@ -108,3 +108,8 @@ impl Object for () {
         None
     }
 }
+
+/// The error for an operation that the protocol does not support.
+pub fn unsupported_message(operation: &ClientOperation) -> String {
+    format!("the protocol does not support {}; use reads and updates", operation.name())
+}

@@ -2,8 +2,8 @@
 
 use super::Object;
 use crate::history;
-use crate::registry::ClientOperation;
-use crate::run::unsupported_message;
+use crate::job::ClientOperation;
+use crate::objects::unsupported_message;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_derive::Wire;
 

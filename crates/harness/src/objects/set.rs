@@ -2,7 +2,7 @@
 
 use super::Object;
 use crate::history::intern_value;
-use crate::run::unsupported_message;
+use crate::objects::unsupported_message;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_derive::Wire;
 use quorate_engine::workload::ClientOperation;

@@ -7,7 +7,7 @@
 //! ```
 
 use super::{OptionValue, Values};
-use crate::registry::Job;
+use crate::job::Job;
 use quorate_check::wording::list_alternatives;
 use std::fmt;
 

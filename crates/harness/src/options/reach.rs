@@ -1,7 +1,7 @@
 //! In most protocols, every update reaches every replica. The cost of an update that does less cannot be compared with theirs.
 
 use super::OptionRules;
-use crate::registry::Job;
+use crate::job::Job;
 
 /// If the updates of a job do less: a clause that says so, and names the key that makes them alike.
 pub(super) type NarrowerUpdates = fn(&Job<'_>) -> Option<String>;

@@ -3,7 +3,7 @@
 use super::conditions::{Condition, Scope};
 use super::{Field, OptionError, OptionValue, Options, Tuning, Values, fields_of_table};
 use crate::hosted::intern;
-use crate::registry::Job;
+use crate::job::Job;
 use std::borrow::Cow;
 
 /// The values that a preset gives to the other options of its table. The argument has the options of that table, with defaults.
@@ -23,7 +23,7 @@ pub struct OptionRules {
     undrawn: Vec<&'static str>,
     runs_on_any_topology: bool,
     pub(super) tunings: Vec<(&'static str, Tuning)>,
-    pub(crate) promised_order: Option<crate::orders::DeliveryOrder>,
+    pub(crate) promised_order: Option<crate::delivery_order::DeliveryOrder>,
     pub(super) narrower_updates: Option<super::reach::NarrowerUpdates>,
 }
 

@@ -5,7 +5,7 @@
 
 use super::{Field, OptionError, OptionRules, Options, Values};
 use crate::hosted::intern;
-use crate::registry::Job;
+use crate::job::Job;
 use std::ops::Bound;
 
 /// Stands for the name of a table in [`Field::name`].

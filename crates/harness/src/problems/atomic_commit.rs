@@ -4,8 +4,12 @@
 use super::Step;
 use super::finished_run::{FinishedRun, FirstTimes, Judgement, judge_each};
 use super::kind::ensure;
-use crate::measurements::ratio;
-use crate::prelude::*;
+use crate::check_info::CheckInfo;
+use crate::measurements::{MetricSet, Waits, ratio};
+use quorate_derive::metrics;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::finding::Finding;
+use quorate_engine::{NodeId, PropertyViolation, Time};
 
 const AGREEMENT: CheckInfo =
     CheckInfo::new("atomic-agreement", "all nodes that decide a transaction reach the same decision (AC1)");

@@ -3,7 +3,12 @@
 use super::finished_run::{FinishedRun, FirstTimes, Judgement, judge_each};
 use super::kind::ensure;
 use super::{Response, Step};
-use crate::prelude::*;
+use crate::check_info::CheckInfo;
+use crate::measurements::MetricSet;
+use quorate_derive::metrics;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::finding::Finding;
+use quorate_engine::{NodeId, PropertyViolation};
 
 const AGREEMENT: CheckInfo =
     CheckInfo::new("agreement", "all decisions for a key have the same value, also those of nodes that crash");

@@ -1,9 +1,14 @@
 //! The steps and the requests of a run, and what all problems ask of them.
 
 use super::{AsStep, Request, Response, Step};
-use crate::prelude::*;
+use crate::check_info::CheckInfo;
+use crate::measurements::{MetricSet, Waits};
+use crate::run_view::RunView;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::finding::Finding;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::{Actor, NodeId, OpId, Time};
 
 pub(super) type Judgement = (Vec<(CheckInfo, Finding)>, MetricSet);
 

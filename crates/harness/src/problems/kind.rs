@@ -2,8 +2,13 @@
 
 use super::finished_run::FinishedRun;
 use super::{AsStep, Request, Response, Step, atomic_commit, consensus, total_order};
+use crate::check_info::CheckInfo;
+use crate::job::{ClientOperation, Report};
 use crate::judge::monitored;
-use crate::prelude::*;
+use crate::metric_info::MetricInfo;
+use crate::run_view::RunView;
+use quorate_engine::collections::ChunkSet;
+use quorate_engine::{Actor, Fact, FactKind, NodeId, PropertyViolation};
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::ops::Range;

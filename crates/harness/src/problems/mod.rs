@@ -12,10 +12,15 @@ mod finished_run;
 pub mod kind;
 mod total_order;
 
+use crate::check_info::CheckInfo;
+use crate::job::{ClientOperation, Report};
+use crate::metric_info::MetricInfo;
 use crate::objects::ObjectWithoutHistory;
-use crate::prelude::*;
+use crate::run_view::RunView;
 use kind::{ProblemKind, StepLog};
+use quorate_derive::{Fact, Wire};
 use quorate_engine::setup::Setup;
+use quorate_engine::{Actor, Monitor, NodeId, PropertyViolation};
 use std::marker::PhantomData;
 
 /// What a client asks for.

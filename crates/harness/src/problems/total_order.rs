@@ -3,7 +3,12 @@
 use super::Step;
 use super::finished_run::{FinishedRun, FirstTimes, Judgement, judge_each};
 use super::kind::ensure;
-use crate::prelude::*;
+use crate::check_info::CheckInfo;
+use crate::measurements::MetricSet;
+use quorate_derive::metrics;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::finding::Finding;
+use quorate_engine::{NodeId, PropertyViolation, Time};
 
 const ORDERED: CheckInfo = CheckInfo::new("ordered", "all nodes deliver the same message at each position, and skip none");
 const NO_DUPLICATION: CheckInfo = CheckInfo::new("no-duplication", "no message is delivered at two positions");

@@ -16,9 +16,9 @@ use crate::roles::{ENVIRONMENT, FILES, Words, check_environment};
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::hosted::{CHECK, intern};
+use quorate_harness::job::Job;
 use quorate_harness::options::conditions::custom;
 use quorate_harness::options::{OptionError, OptionRules, OptionValue, Values};
-use quorate_harness::registry::Job;
 
 const CLIENT: &str = "client";
 const AT: &str = "at";

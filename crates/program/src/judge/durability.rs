@@ -6,7 +6,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::Fault;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::history::picoseconds;
-use quorate_harness::registry::MetricInfo;
+use quorate_harness::metric_info::MetricInfo;
 
 pub(super) const UNREAD_CRASHES: MetricInfo = MetricInfo::count(
     "crashes.unread",

@@ -27,9 +27,10 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
+use quorate_harness::check_info::{CheckInfo, concat_arrays};
 use quorate_harness::hosted::PROBE_MESSAGES;
 use quorate_harness::judge::{Cases, CasesOfChecks, Finding, IntoFinding, Status};
-use quorate_harness::registry::{CheckInfo, MetricInfo, concat_arrays};
+use quorate_harness::metric_info::MetricInfo;
 use std::cell::OnceCell;
 
 const SUCCEEDS: CheckInfo = CheckInfo::new("succeeds", "each kind of request succeeds at least once");

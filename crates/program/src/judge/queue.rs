@@ -9,7 +9,7 @@ use quorate_check::checks::{Check, find_check};
 use quorate_check::history::{Answer, Call, History, Operation, Outcome};
 use quorate_engine::OpId;
 use quorate_harness::judge::{Finding, IntoFinding};
-use quorate_harness::registry::MetricInfo;
+use quorate_harness::metric_info::MetricInfo;
 
 pub(super) const METRICS: [MetricInfo; 2] = [
     MetricInfo::count(

@@ -3,7 +3,7 @@
 
 use quorate_check::history::{Answer, Call, History, Model, Value};
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_harness::registry::MetricInfo;
+use quorate_harness::metric_info::MetricInfo;
 
 pub(super) const METRICS: [MetricInfo; 4] = [
     MetricInfo::latency(

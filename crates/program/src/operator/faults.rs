@@ -9,9 +9,10 @@ use quorate_engine::random::{Purpose, RandomStreams, mix};
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::hosted::{COMMAND, intern};
+use quorate_harness::job::Job;
+use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::conditions::above;
 use quorate_harness::options::{OptionError, OptionRules, Values};
-use quorate_harness::registry::{Job, MetricInfo};
 
 const FAULT: &str = "fault";
 const AT: &str = "at";

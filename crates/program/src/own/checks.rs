@@ -12,9 +12,9 @@ use crate::run::CHECKS;
 use quorate_engine::OpId;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::hosted::{CHECK, COMMAND, WORKLOAD};
+use quorate_harness::job::Job;
 use quorate_harness::judge::Finding;
 use quorate_harness::options::OptionError;
-use quorate_harness::registry::Job;
 use serde_json::Value;
 
 const EXPRESSION: &str = "expression";

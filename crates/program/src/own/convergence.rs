@@ -12,8 +12,8 @@ use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, format_duration};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_harness::check_info::CheckInfo;
 use quorate_harness::judge::{Finding, Status};
-use quorate_harness::registry::CheckInfo;
 use serde_json::Value;
 
 pub(crate) const CONVERGES: CheckInfo =

@@ -19,8 +19,8 @@ pub(crate) use operations::{Draws, OWN, Operations};
 use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::hosted::BODIES;
+use quorate_harness::job::{Job, ReportDetail};
 use quorate_harness::judge::Finding;
-use quorate_harness::registry::{Job, ReportDetail};
 use serde_json::{Value, json};
 
 /// The key of a report's evidence under which the history of the workload `own` travels to the file.

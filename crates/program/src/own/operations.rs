@@ -7,8 +7,8 @@ use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 use quorate_harness::body_template::{Source, Template};
 use quorate_harness::hosted::{OPERATION, PROBE, WORKLOAD};
+use quorate_harness::job::Job;
 use quorate_harness::options::{OptionError, OptionValue};
-use quorate_harness::registry::Job;
 use serde_json::Value;
 
 /// The workload that has no requests but the scenario's.

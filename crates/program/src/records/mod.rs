@@ -21,7 +21,7 @@ use assertions::Assertions;
 use metrics::Metrics;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{NodeId, Time};
-use quorate_harness::registry::Report;
+use quorate_harness::job::Report;
 use quorate_host::Launch;
 use std::cell::RefCell;
 use std::path::PathBuf;

@@ -17,7 +17,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel};
 use quorate_engine::{ClientStep, NodeId, OpId, Sink, Wire};
-use quorate_harness::registry::Job;
+use quorate_harness::job::Job;
 pub(crate) use replies::{check_message_id, check_reply};
 use serde_json::{Value, json};
 use std::fmt;

@@ -7,7 +7,7 @@ use crate::node::Node;
 use crate::session::Channel;
 use crate::value::Value;
 use crate::worker::{Access, PYTHON_ARGUMENTS};
-use quorate_harness::registry::{Job, JobError};
+use quorate_harness::job::{Job, JobError};
 use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, Read, Write};

@@ -1,12 +1,14 @@
 //! Serializes the help topics of `quorate describe` as JSON, for use by other programs.
 
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
-use super::keys;
 use super::topic::{CheckMeaning, Topic};
-use super::{child_keys, meaning_and_default, option_takes};
+use super::{child_keys, keys, meaning_and_default, option_takes};
 use quorate_check::checks::CHECKS;
+use quorate_harness::check_info::CheckInfo;
+use quorate_harness::metric_info::MetricInfo;
+use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Field, OptionType};
-use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
+use quorate_harness::registry::{Protocol, Registry};
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::Key;
 use serde_json::{Value, json};

@@ -8,8 +8,10 @@ use quorate_check::checks;
 use quorate_check::history::model::ModelInfo;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
+use quorate_harness::metric_info::MetricInfo;
+use quorate_harness::mistakes::Variant;
 use quorate_harness::options::Field;
-use quorate_harness::registry::{MetricInfo, Protocol, Variant};
+use quorate_harness::registry::Protocol;
 use quorate_scenario::text::schema::Key;
 
 #[derive(Clone)]

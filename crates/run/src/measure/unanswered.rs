@@ -1,7 +1,8 @@
 //! Latencies cover only the answered operations, so a protocol that answers almost none can look fastest. Whatever shows a latency
 //! uses this module to show the unanswered operations with it.
 
-use quorate_harness::registry::{Nature, Protocol};
+use quorate_harness::metric_info::Nature;
+use quorate_harness::registry::Protocol;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics;
 use quorate_scenario::numbers::{count_with_noun, format_count, format_number};

@@ -7,8 +7,8 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::{OperationOutcome, Outcome, StopReason};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{SECOND, Time};
+use quorate_harness::job::Job;
 use quorate_harness::judge::{Finding, Status};
-use quorate_harness::registry::Job;
 use quorate_scenario::numbers::{count_with_noun, format_count};
 use quorate_scenario::plan::Plan;
 

@@ -12,7 +12,7 @@ use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
-use quorate_harness::registry::Nature;
+use quorate_harness::metric_info::Nature;
 use quorate_scenario::expect::{Censoring, RunResults, Statistic, Term};
 use quorate_scenario::metrics::headlines::FAILOVER_TIME;
 use quorate_scenario::metrics::{EXTREME_LATENCIES, Trait, Unit, for_protocol};

@@ -5,8 +5,8 @@ use quorate_engine::counters::Exhaustion;
 use quorate_engine::outcome::CutShort;
 use quorate_engine::time::format_duration;
 use quorate_engine::timer_storm::TimerStorm;
+use quorate_harness::job::Report;
 use quorate_harness::judge::Finding;
-use quorate_harness::registry::Report;
 use quorate_scenario::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
 use quorate_scenario::numbers::{format_count, format_seconds};
 

@@ -2,14 +2,13 @@
 
 use super::hangs::has_report_hung;
 use super::repairs::describe_outage;
-use super::{answered, back_to_normal};
-use super::{has_expectation_on, reruns, run_protocol};
+use super::{answered, back_to_normal, has_expectation_on, reruns, run_protocol};
 use quorate_check::checks::find_check;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::initial::NEEDS_PAST;
+use quorate_harness::job::{Job, Report, ReportDetail};
 use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
-use quorate_harness::registry::{Job, Report, ReportDetail};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::checks::{ANSWERED, BACK_TO_NORMAL};
 use quorate_scenario::expect::{Claim, Expectation};

@@ -3,7 +3,7 @@
 use super::RunSummary;
 use super::multi_run::has_only_rate_expectations;
 use quorate_check::Verdict;
-use quorate_harness::registry::Report;
+use quorate_harness::job::Report;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::expect::checks::{HANG_CHECKS, has_hung};
 use quorate_scenario::plan::Plan;

@@ -1,7 +1,7 @@
 //! Lets the command run a job with the help of another process. A job has no text, so that process builds it again from the plan.
 
 use super::event_measures::EventMeasures;
-use quorate_harness::registry::{Job, JobError, Report};
+use quorate_harness::job::{Job, JobError, Report};
 use quorate_scenario::plan::Plan;
 
 pub(super) fn launch(plan: &Plan, job: &Job<'_>) -> Result<Report, JobError> {

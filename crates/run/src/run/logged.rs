@@ -10,7 +10,7 @@ use quorate_engine::event_queries::Query;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::registry::{Job, ReportDetail};
+use quorate_harness::job::{Job, ReportDetail};
 use quorate_scenario::plan::Plan;
 
 /// A finished run with its event log, or with its wait graph.

@@ -1,11 +1,10 @@
 //! Finds the notes of a finished run: what its scenario planned in vain, and why a value is missing or says less than it seems to.
 
-use super::RunReport;
-use super::cut_short;
 use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
 use super::headlines::HeadlineRun;
+use super::{RunReport, cut_short};
 use crate::measure::row::reading_of_open_check;
 use crate::measure::{CaveatKind, Caveats, Concern, RunCaveat, RunNotes, RunRow};
 use quorate_check::Verdict;
@@ -13,8 +12,8 @@ use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
 use quorate_engine::time::{Time, seconds};
 use quorate_harness::hosted::PROBE_MESSAGES;
+use quorate_harness::job::Check;
 use quorate_harness::judge::finding_of;
-use quorate_harness::registry::Check;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::expect::checks::conduct_checks;
 use quorate_scenario::metrics::{SAMPLED_MAXIMA, headlines};

@@ -19,11 +19,12 @@ use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::{LoadModel, RequestTrace};
+use quorate_harness::check_info::CheckInfo;
+use quorate_harness::job::{Job, Report, ReportDetail};
 use quorate_harness::judge::{
     Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of, verdict_of,
 };
 use quorate_harness::options::{OptionValue, Values};
-use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_scenario::expect::checks::ANSWERED;
 use quorate_scenario::plan::Plan;

@@ -12,7 +12,7 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::Access;
-use quorate_harness::registry::Check;
+use quorate_harness::job::Check;
 use quorate_scenario::expect::checks::conduct_checks;
 use quorate_scenario::expect::{Claim, Comparator, Comparison, MetricRef, MetricSource, RunResults, Subject};
 use quorate_scenario::metrics::Trait;

@@ -5,8 +5,8 @@ use crate::expect::Expectation;
 use crate::launch::{validate_options, validation_setup};
 use crate::plan::Plan;
 use quorate_engine::setup::Setup;
+use quorate_harness::job::Job;
 use quorate_harness::options::{OptionRules, Promise, Values};
-use quorate_harness::registry::Job;
 
 /// What the written scenario gets from its protocol in one seed.
 pub(super) struct Admission<'p> {

@@ -3,9 +3,9 @@
 use super::RunResults;
 use crate::metrics::Trait;
 use quorate_check::Verdict;
+use quorate_harness::check_info::CheckInfo;
 use quorate_harness::hosted::{HANDLERS_RETURN, YIELDS};
 use quorate_harness::judge::{Finding, Status, finding_behind};
-use quorate_harness::registry::CheckInfo;
 use quorate_harness::run::CONVERGES;
 use std::borrow::Cow;
 

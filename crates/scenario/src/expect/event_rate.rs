@@ -3,14 +3,14 @@
 //! Such a bound is stored as the mean of the derived metric `NAME/h`. Each run measures that and [`SIMULATED_TIME`] beside its
 //! filtered message counts, so stored results have all that a verdict needs. The estimate is all events divided by all time.
 
-use super::MetricSource;
 use super::format::{format_number, format_value, percent};
 use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
-use super::{Claim, Comparison, MetricRef};
+use super::{Claim, Comparison, MetricRef, MetricSource};
 use crate::metrics::{Unit, nature_of};
 use crate::numbers::count_with_noun;
 use crate::statistics::{Interval, poisson_interval};
-use quorate_harness::registry::{Nature, Protocol};
+use quorate_harness::metric_info::Nature;
+use quorate_harness::registry::Protocol;
 
 /// The name of the length of a run, in seconds.
 pub const SIMULATED_TIME: &str = "time.simulated";

@@ -17,8 +17,8 @@ use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
 use quorate_engine::message::MessagePurpose;
 use quorate_harness::hosted;
+use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::{metric_of_table, table_keys};
-use quorate_harness::registry::MetricInfo;
 
 pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
     let on_request = scope.protocol.checks_on_request().chain(&crate::expect::checks::SHARED);

@@ -1,7 +1,7 @@
 //! Declares the metrics that all protocols share, in display order.
 
 use super::traits::declare;
-use quorate_harness::registry::{MetricInfo, Nature};
+use quorate_harness::metric_info::{MetricInfo, Nature};
 
 declare! {
     /// The metrics that all protocols share, in display order.

@@ -1,7 +1,8 @@
 //! Declares the headline measures, which `docs/headlines.md` defines and `quorate-run` measures.
 
 use super::traits::declare;
-use quorate_harness::registry::{MetricInfo, Protocol};
+use quorate_harness::metric_info::MetricInfo;
+use quorate_harness::registry::Protocol;
 
 pub const COST_MESSAGES: &str = "cost.messages";
 pub const COST_BYTES: &str = "cost.bytes";

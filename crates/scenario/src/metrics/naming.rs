@@ -2,7 +2,7 @@
 //! the names of metrics.
 
 use super::Trait;
-use quorate_harness::registry::MetricInfo;
+use quorate_harness::metric_info::MetricInfo;
 
 impl Trait {
     /// Whether a metric that declares no traits has this one.

@@ -24,7 +24,7 @@ use quorate_engine::monitoring::Sample;
 use quorate_engine::monitoring_settings::Monitoring;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};
-use quorate_harness::registry::Check;
+use quorate_harness::job::Check;
 
 /// A scenario's named metrics and its alerts.
 pub struct Dashboard {

@@ -5,7 +5,8 @@ use super::total::Aggregate;
 use crate::expect::MessageFilter;
 use crate::metrics::Unit;
 use quorate_engine::monitoring::Sample;
-use quorate_harness::registry::{MetricInfo, Protocol};
+use quorate_harness::metric_info::MetricInfo;
+use quorate_harness::registry::Protocol;
 
 /// The suffixes of an observed metric, in the order of their declaration.
 const STATISTICS: [(&str, Aggregate); 8] = [

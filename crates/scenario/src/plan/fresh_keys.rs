@@ -1,6 +1,6 @@
 //! The keys of planned operations that a scenario writes as `"fresh"` or `"added"`.
 
-use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use quorate_harness::job::{ClientOperation, ScheduledOperation};
 
 /// The highest key that a scenario may give beside fresh ones. Higher keys do not move the start of fresh keys, or of those of a
 /// trace.

@@ -62,9 +62,10 @@ use quorate_engine::setup::{
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
+use quorate_harness::check_info::CheckInfo;
 use quorate_harness::hosted::PROBE;
+use quorate_harness::job::{ClientOperation, Job, ReportDetail, ScheduledOperation};
 use quorate_harness::options::{Field, OptionValue, Values};
-use quorate_harness::registry::{CheckInfo, ClientOperation, Job, ReportDetail, ScheduledOperation};
 pub(crate) use resend_interval::{default_at_round_trip, request_round_trip, resend_intervals};
 use std::sync::Arc;
 pub(crate) use timer_scale::scaled_timer;

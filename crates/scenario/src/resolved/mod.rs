@@ -25,8 +25,8 @@ use quorate_engine::monitoring_settings::Monitoring;
 use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings, TimePerByte};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
+use quorate_harness::job::ClientOperation;
 use quorate_harness::options::OptionValue;
-use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
 pub(crate) use topology::topology_json;
 

@@ -7,7 +7,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::Nanos;
 use quorate_engine::workload::{AdminCommand, ListedOperation, OperationMix};
-use quorate_harness::registry::ClientOperation;
+use quorate_harness::job::ClientOperation;
 
 /// The keys that name an operation. Each entry must have exactly one of them.
 const OPERATION_KEYS: [&str; 9] = ["read", "update", "remove", "cas", "transaction", "lock", "join", "leave", "lead"];

@@ -2,10 +2,8 @@
 //! clients that generate random operations. Entries are expanded to individual operations only after their total has been checked
 //! against the limits.
 
-use super::EditingSession;
 use super::cells::Diagnostic;
 use super::clients::parse_clients;
-use super::editing_session;
 use super::error::{ParseResult, Problems};
 use super::files::IncludedFile;
 use super::nodes::{Cluster, parse_node_set};
@@ -13,12 +11,13 @@ use super::request_trace::is_editing_session;
 use super::scenario::MEMORY_MAX;
 use super::spanned_value::SpannedValue;
 use super::writes::WriteParser;
+use super::{EditingSession, editing_session};
 use crate::plan::{KeyChoice, OperationEntry, PopulationEntry, SessionEntry, fresh_keys};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::{AdminCommand, OperationMix, RequestTrace, TextEdit};
-use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use quorate_harness::job::{ClientOperation, ScheduledOperation};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;

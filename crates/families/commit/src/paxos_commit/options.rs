@@ -4,9 +4,9 @@ use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
 

@@ -4,9 +4,9 @@ use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, CommonOptions, RetryOptions, WaitPolicy};
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]

@@ -4,10 +4,10 @@ use super::super::report::MONEY_CONSERVED;
 use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::judge::STRICT_SERIALIZABLE;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]

@@ -2,8 +2,8 @@
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::{OptionError, Options};
-use quorate::registry::Job;
 use quorate_derive::Variant;
 use quorate_engine::time::SECOND;
 

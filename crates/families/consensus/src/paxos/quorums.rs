@@ -3,10 +3,9 @@
 
 use super::initial::{Given, Instances};
 use crate::paxos::options::Mistake;
-use quorate::options::Options;
+use quorate::job::Job;
 use quorate::options::conditions::{custom, is_zero};
-use quorate::options::{Field, OptionError, OptionRules};
-use quorate::registry::Job;
+use quorate::options::{Field, OptionError, OptionRules, Options};
 
 const SIZE_MAX: u64 = 1_000_000;
 

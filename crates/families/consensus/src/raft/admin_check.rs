@@ -4,10 +4,11 @@
 use super::config::Configuration;
 use super::monitor::Fact;
 use super::server::Raft;
+use quorate::check_info::CheckInfo;
+use quorate::job::Report;
 use quorate::judge::{Finding, IntoFinding};
 use quorate::machine::{Request, Response};
-use quorate::registry::{CheckInfo, Report};
-use quorate::run::RunView;
+use quorate::run_view::RunView;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, Time};

@@ -2,8 +2,8 @@
 
 use super::options::{self, ELECTION_MAX, ELECTION_MIN, FIELDS, HEARTBEAT, Options};
 use crate::tuning::{self, NETWORK, NETWORK_AND_DISKS};
+use quorate::job::Job;
 use quorate::options::{Field, OptionError, OptionRules, OptionValue, Values, join_fields};
-use quorate::registry::Job;
 
 const TIMEOUTS: &[Field] = &[ELECTION_MIN, ELECTION_MAX, HEARTBEAT];
 

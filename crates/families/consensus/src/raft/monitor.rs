@@ -9,7 +9,7 @@ use super::options::Options;
 use super::server::Raft;
 use super::snapshot_check::{Committed, SnapshotCheck};
 use crate::{CheckResult, ensure};
-use quorate::registry::CheckInfo;
+use quorate::check_info::CheckInfo;
 use quorate_derive::Fact;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};

@@ -3,7 +3,7 @@
 
 use super::config::MemberNodes;
 use super::options;
-use quorate::registry::{ClientOperation, Job, JobError};
+use quorate::job::{ClientOperation, Job, JobError};
 use quorate_engine::workload::AdminCommand;
 
 pub(super) fn validate(job: &Job<'_>) -> Result<(), JobError> {

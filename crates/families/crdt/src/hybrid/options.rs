@@ -2,8 +2,8 @@
 
 use super::monitor::INCREMENTS_KEPT;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::{Field, OptionError};
-use quorate::registry::Job;
 use quorate_consensus::raft;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_derive::{Choice, Options, Variant};

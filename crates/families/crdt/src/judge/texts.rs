@@ -6,7 +6,7 @@ use super::super::replica::Replica;
 use super::super::replica::recording::{Recording, ReplayStep};
 use super::super::replica::texts::{CHECKED_TEXT_LENGTH_MAX, apply_edits, character_ids};
 use super::super::types::{CrdtConfig, Dot, Text, VersionVector};
-use quorate::run::RunView;
+use quorate::run_view::RunView;
 use quorate_check::Verdict;
 use quorate_check::list::{Interleaving, ListMonitor};
 use quorate_engine::collections::{ChunkMap, ChunkSet};

@@ -14,7 +14,7 @@ use super::super::types::{self, Crdt, CrdtConfig, Dot, Origin, PrepareContext, P
 use super::message::{Envelope, Request, Response};
 use super::node::{Ctx, Replica};
 use super::options::{Options, Replication};
-use quorate::registry::{ClientOperation, ScheduledOperation};
+use quorate::job::{ClientOperation, ScheduledOperation};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::{NodeId, OpId};
 use std::rc::Rc;

@@ -2,8 +2,8 @@
 
 use super::monitor::UNIQUE_ACTORS;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::OptionError;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::{Options, Variant};
 use quorate_engine::random::mix;

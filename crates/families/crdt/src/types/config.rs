@@ -1,8 +1,8 @@
 //! The configuration of a data type. All replicas of a run use the same configuration.
 
 use super::Mistake;
+use quorate::job::ClientOperation;
 use quorate::options::conditions::Scope;
-use quorate::registry::ClientOperation;
 use quorate_derive::{Choice, Options};
 
 /// The parameters of the data types. Each protocol exposes only the options that apply to its type.

@@ -2,9 +2,9 @@
 
 use crate::report::{LEADER_AGREED, ONE_LEADER};
 use crate::timing::TimingOptions;
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate_engine::random::{StreamKey, mix};
 
 #[derive(Clone, Debug, Options)]

@@ -2,8 +2,8 @@
 
 use super::mass::Real;
 use super::{AggregationNode, Options};
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 use quorate_engine::actions::Reply;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]

@@ -1,8 +1,8 @@
 //! The messages, records, timers, facts and client requests of configuration and key synchronisation.
 
 use super::keys::Keyring;
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 /// Every message carries the sender's `epoch`, and is encrypted with the `key` of this number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]

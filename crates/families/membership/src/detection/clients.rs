@@ -1,7 +1,7 @@
 //! Clients of a failure detector. Each read or update asks the contacted node how many members it lists.
 
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(crate) struct CountMembers;

@@ -4,8 +4,8 @@ mod ids;
 pub(crate) mod report;
 
 pub(crate) use ids::{Contact, IdSpace, Key};
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 use std::fmt;
 use std::marker::PhantomData;
 

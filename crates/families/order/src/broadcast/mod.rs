@@ -35,17 +35,17 @@ mod report;
 mod waits;
 
 use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
-use crate::promises;
 use crate::request::ChannelBroadcast;
-use crate::resending;
+use crate::{promises, resending};
 use node::Process;
 use options::{Guarantee, Mistake, Options};
-use quorate::options::OptionRules;
+use quorate::delivery_order::DeliveryOrder;
+use quorate::job::Job;
+use quorate::mistakes::Variant;
 use quorate::options::conditions::custom;
-use quorate::options::{Field, OptionError};
-use quorate::orders::{DeliveryOrder, declare_promised_order};
+use quorate::options::{Field, OptionError, OptionRules};
+use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
-use quorate::registry::{Job, Variant};
 use quorate::run::DIGESTS_MATCH_STATES;
 use report::{METRICS, VALIDITY_CHECK};
 

@@ -2,9 +2,10 @@
 
 use crate::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
 use quorate::costs::Cost;
+use quorate::job::Job;
+use quorate::mistakes::Variant;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
-use quorate::registry::{Job, Variant};
 use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]

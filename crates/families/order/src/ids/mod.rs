@@ -41,9 +41,9 @@ use monitor::ISSUED_ONCE;
 use node::Node;
 use options::Options;
 use quorate::history;
+use quorate::objects::unsupported_message;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<UniqueIds>();
 

@@ -3,9 +3,9 @@
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::OptionError;
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]

@@ -52,12 +52,13 @@ use crate::stored_by_majority::STORED_BY_MAJORITY;
 use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
-use quorate::options::OptionError;
-use quorate::options::OptionRules;
+use quorate::check_info::concat_arrays;
+use quorate::delivery_order::DeliveryOrder;
+use quorate::job::Job;
 use quorate::options::conditions::{custom, is};
-use quorate::orders::{DeliveryOrder, declare_promised_order};
+use quorate::options::{OptionError, OptionRules};
+use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
-use quorate::registry::{Job, concat_arrays};
 use quorate_engine::setup::Setup;
 
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();

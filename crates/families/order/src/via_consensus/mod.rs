@@ -19,14 +19,14 @@ pub mod message;
 pub mod node;
 pub mod options;
 
-use crate::checks;
 use crate::costs::{self, MessageTimelines};
-use crate::promises;
 use crate::request::{self, ChannelBroadcast};
+use crate::{checks, promises};
 use node::Process;
+use quorate::delivery_order::DeliveryOrder;
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::orders::{DeliveryOrder, declare_promised_order};
+use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
 use serde_json::json;
 

@@ -2,9 +2,9 @@
 
 use crate::checks::ORDERED;
 use quorate::costs::Cost;
+use quorate::job::Job;
 use quorate::options::{Field, OptionError, OptionValue};
 use quorate::prelude::*;
-use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::options as raft;
 

@@ -1,10 +1,10 @@
 //! Options of primary-backup replication, and its planted mistakes (deliberate bugs that the checks must catch).
 
+use quorate::job::Job;
 use quorate::judge::{LINEARIZABLE, NOTHING_LOST};
 use quorate::machine::Object;
 use quorate::options::OptionError;
 use quorate::options::conditions::{Condition, custom, is};
-use quorate::registry::Job;
 use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;

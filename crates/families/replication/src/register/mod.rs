@@ -24,9 +24,12 @@ mod report;
 
 use super::judge::{LINEARIZABLE, NOTHING_LOST, READS_WERE_WRITTEN};
 use actor::{RECOVERS_ACKED_WRITES, RegisterNode};
+use quorate::check_info::CheckInfo;
+use quorate::job::Report;
 use quorate::judge::{Cases, CasesOfChecks};
-use quorate::registry::{CheckInfo, MetricInfo, Protocol, Report};
-use quorate::run::RunView;
+use quorate::metric_info::MetricInfo;
+use quorate::registry::Protocol;
+use quorate::run_view::RunView;
 use quorate_engine::LeaderQuorum;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;

@@ -1,12 +1,13 @@
 //! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
 
 use super::actor::{RECOVERS_ACKED_WRITES, RegisterNode};
+use quorate::job::Report;
 use quorate::judge;
 use quorate::judge::measuring::unless_measuring;
 use quorate::machine::Object;
 use quorate::measurements::{Measurements, ratio};
-use quorate::registry::Report;
-use quorate::run::{RunView, is_refuted};
+use quorate::run::is_refuted;
+use quorate::run_view::RunView;
 use quorate_derive::metrics;
 use serde_json::json;
 

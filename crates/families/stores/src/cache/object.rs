@@ -1,9 +1,9 @@
 //! Registers that can be deleted. A delete writes a unique *tombstone*, so that versions and checks treat it like any other write.
 //! Histories show a tombstone as no value.
 
+use quorate::job::ClientOperation;
 use quorate::objects::register::{Request, Response};
 use quorate::objects::{Object, Register};
-use quorate::registry::ClientOperation;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 
 /// Above all written values, and round, so that the number of the operation stays legible.

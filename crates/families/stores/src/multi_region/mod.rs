@@ -71,7 +71,7 @@ impl Declaration for Replica {
             ClientOperation::Update { amount, .. } => {
                 sums::validate_amount(amount).and(options.object().request(number, operation))
             }
-            _ => Err(quorate::run::unsupported_message(operation)),
+            _ => Err(quorate::objects::unsupported_message(operation)),
         }
     }
 

@@ -1,8 +1,8 @@
 //! An update adds a new item to a document, a remove takes its oldest item away, and a read returns its items.
 
 use super::document::Items;
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 use std::fmt;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Wire)]

@@ -1,8 +1,8 @@
 //! An update schedules an obligation, and a read audits the history. Keys and amounts have no meaning.
 
 use super::history::Head;
+use quorate::objects::unsupported_message;
 use quorate::prelude::*;
-use quorate::run::unsupported_message;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(crate) enum Request {

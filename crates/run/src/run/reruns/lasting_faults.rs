@@ -11,8 +11,8 @@ use quorate_check::Verdict;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
+use quorate_harness::job::{Job, Report};
 use quorate_harness::judge::{Finding, Status, finding_of};
-use quorate_harness::registry::{Job, Report};
 use quorate_scenario::expect::checks::ANSWERED;
 use quorate_scenario::plan::Plan;
 

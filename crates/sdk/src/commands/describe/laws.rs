@@ -3,7 +3,9 @@
 
 use super::subject::unknown_name;
 use crate::terminal::{CliError, Format, Status, append_lines, append_rows, append_wrapped, print_as, sentence};
-use quorate_harness::registry::{Law, Laws, Protocol, Registry, Variant, Way};
+use quorate_harness::laws::{Law, Laws, Way};
+use quorate_harness::mistakes::Variant;
+use quorate_harness::registry::{Protocol, Registry};
 use quorate_run::describe::find;
 use serde_json::{Value, json};
 

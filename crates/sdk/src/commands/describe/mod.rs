@@ -11,8 +11,10 @@ use crate::flags::DescribeFlags;
 use crate::loading::{Loader, tables};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
+use quorate_harness::metric_info::MetricInfo;
+use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Field, Promise, fields_of_table, table_keys};
-use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
+use quorate_harness::registry::{Protocol, Registry};
 use quorate_run::describe::defaults::{default_note, default_note_of_topic};
 use quorate_run::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,

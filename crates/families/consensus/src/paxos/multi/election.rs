@@ -207,8 +207,8 @@ impl Candidate {
 mod tests {
     use super::super::options::Options;
     use super::*;
+    use quorate::job::{Job, ReportDetail};
     use quorate::options::{Options as _, Values};
-    use quorate::registry::{Job, ReportDetail};
     use quorate_engine::bench::Bench;
     use quorate_engine::latency::Distribution;
     use quorate_engine::setup::Setup;

@@ -1,18 +1,15 @@
 //! Builds the report of a Multi-Paxos run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
-use super::monitor::Fact;
-use super::monitor::STATE_MACHINE_SAFETY;
+use super::monitor::{Fact, STATE_MACHINE_SAFETY};
 use super::server::MultiPaxos;
-use crate::paxos::monitor::AGREEMENT;
-use crate::paxos::monitor::ONE_VALUE_PER_BALLOT;
-use crate::paxos::monitor::VALIDITY;
+use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, VALIDITY};
 use quorate::endings::{counted, describe_leftovers, report_ending, with_exception};
+use quorate::job::Report;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::Measurements;
 use quorate::prelude::ClosedForm;
-use quorate::registry::Report;
-use quorate::run::RunView;
+use quorate::run_view::RunView;
 use quorate_derive::metrics;
 use serde_json::{Map, Value, json};
 

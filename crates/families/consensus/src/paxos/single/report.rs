@@ -3,21 +3,20 @@
 use super::node::{Fact, Paxos};
 use crate::paxos::state::value_of;
 use quorate::endings::{counted, describe_leftovers, nodes_with_verb, report_ending, with_exception};
+use quorate::job::{Report, ReportDetail};
 use quorate::judge;
 use quorate::judge::measuring::unless_measuring;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::{Object, Request};
 use quorate::measurements::Measurements;
 use quorate::prelude::ClosedForm;
-use quorate::registry::{Report, ReportDetail};
-use quorate::run::RunView;
+use quorate::run_view::RunView;
 use quorate_derive::metrics;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::collections::ChunkSet;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::state::Datum;
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::registry::Job;
+use quorate_harness::job::Job;
 use serde_json::{Value, json};
 
 pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {

@@ -9,9 +9,9 @@ use crate::raft::message::{Append, AppendReason, AppendResult, Message, Record, 
 use crate::raft::monitor::{Fact, MAJORITY_ON_DISK};
 use crate::raft::options::{self, Membership, Mistake, Options};
 use crate::raft::server::{Raft, Role};
+use quorate::job::{Job, ReportDetail};
 use quorate::machine::Request;
 use quorate::options::Values;
-use quorate::registry::{Job, ReportDetail};
 use quorate_engine::bench::{Bench, InFlight};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::latency::Distribution;

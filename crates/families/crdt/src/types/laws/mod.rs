@@ -17,7 +17,7 @@ pub use choices::RequestKind;
 use choices::{ChoiceEnumerator, ChoiceSource, choose_request, random_choices};
 use history::{History, HistorySpec};
 pub use orders::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
-use quorate::registry::{Law, Way as Style};
+use quorate::laws::{Law, Way as Style};
 
 /// The name and description of each law, in the order of [`LawId`] and of the report.
 const LAWS: [(&str, &str); 12] = [
