@@ -3,17 +3,17 @@
 //! in a normal run, but time does not advance.
 
 use super::UntimedWorld;
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::id::{NodeId, OpId};
-use crate::latency::Distribution;
-use crate::link::LinkClass;
-use crate::queue::Key;
-use crate::schedule::Event;
-use crate::setup::{Setup, Workload};
-use crate::time::SECOND;
-use crate::timers::{Slots, Timer};
-use crate::violation::Violation;
+use crate::base::chain::Chain;
+use crate::base::id::{NodeId, OpId};
+use crate::base::latency::Distribution;
+use crate::base::link::LinkClass;
+use crate::base::queue::Key;
+use crate::base::time::SECOND;
+use crate::base::timers::{Slots, Timer};
+use crate::base::violation::Violation;
+use crate::config::setup::{Setup, Workload};
+use crate::protocol::actor::Actor;
+use crate::world::schedule::Event;
 use crate::world::{Envelope, NodeStatus};
 
 /// A test bench: a cluster of replicas, with their disks, timers and messages in flight, that the caller steps by hand.

@@ -1,7 +1,7 @@
 //! Detects livelocks: runs in which events keep happening while simulated time stands still.
 
-use crate::outcome::RunError;
-use crate::time::Time;
+use crate::base::time::Time;
+use crate::measure::outcome::RunError;
 
 pub(super) const EVENTS_PER_LIVELOCK_CHECK: u64 = 1 << 22;
 

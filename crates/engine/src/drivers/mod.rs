@@ -2,6 +2,7 @@
 //! follows a recording, and `bench` lets a scripted test decide.
 
 pub mod bench;
+pub mod erased;
 pub mod explore;
 mod livelock;
 pub mod replay;
@@ -9,11 +10,11 @@ mod run;
 pub mod simulate;
 pub mod stepper;
 
-use crate::actor::Actor;
-use crate::id::NodeId;
-use crate::ledger::NullObserver;
-use crate::schedule::{Event, SentMessage, UnorderedSchedule};
+use crate::base::id::NodeId;
+use crate::measure::ledger::NullObserver;
+use crate::protocol::actor::Actor;
 use crate::world::World;
+use crate::world::schedule::{Event, SentMessage, UnorderedSchedule};
 
 /// A world without timing, for drivers that choose the next event themselves.
 type UntimedWorld<A> = World<A, NullObserver, UnorderedSchedule<<A as Actor>::Message>>;

@@ -2,15 +2,15 @@
 //! the steps alone determine the run, whichever driver executes them.
 
 use super::UntimedWorld;
-use crate::actor::Actor;
-use crate::collections::HashMap;
-use crate::id::NodeId;
-use crate::ledger::Ledger;
-use crate::outcome::RunError;
-use crate::schedule::SentMessage;
-use crate::setup::{Setup, Workload};
-use crate::simulate::{Simulation, Step, StepKind};
-use crate::timers::Slots;
+use crate::base::collections::HashMap;
+use crate::base::id::NodeId;
+use crate::base::timers::Slots;
+use crate::config::setup::{Setup, Workload};
+use crate::drivers::simulate::{Simulation, Step, StepKind};
+use crate::measure::ledger::Ledger;
+use crate::measure::outcome::RunError;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::SentMessage;
 
 /// The events of a run, in the order in which they were handled.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

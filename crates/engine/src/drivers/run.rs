@@ -1,10 +1,10 @@
 //! The result of a simulation: the protocol-independent [`Outcome`] plus the protocol-specific state.
 
-use crate::actor::Actor;
-use crate::id::{NodeId, OpId};
-use crate::operation_status::OperationStatus;
-use crate::outcome::{OperationOutcome, Outcome};
-use crate::time::Time;
+use crate::base::id::{NodeId, OpId};
+use crate::base::operation_status::OperationStatus;
+use crate::base::time::Time;
+use crate::measure::outcome::{OperationOutcome, Outcome};
+use crate::protocol::actor::Actor;
 
 /// A finished run of protocol `A`.
 pub struct Run<A: Actor> {

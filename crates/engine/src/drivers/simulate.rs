@@ -2,25 +2,25 @@
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::event_log::EventLog;
-use crate::fault::absent_at_start;
-use crate::id::{NodeId, OpId};
-use crate::ledger::{Ledger, Observer};
-use crate::message::Message;
-use crate::operation_status::OperationStatus;
-use crate::outcome::{CutShort, Digest, NodeTotals, Outcome, RunError, StopReason};
-use crate::queue::{Entry, Key, Payload, Tag};
-use crate::random::{Purpose, RandomStreams, mix};
-use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
-use crate::setup::{Setup, StopCondition, Workload};
-use crate::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
-use crate::time::Time;
-use crate::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
-use crate::timers::{Slots, TimerSlot};
-use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
-use crate::wire::Wire;
+use crate::base::chain::Chain;
+use crate::base::id::{NodeId, OpId};
+use crate::base::message::Message;
+use crate::base::operation_status::OperationStatus;
+use crate::base::queue::{Entry, Key, Payload, Tag};
+use crate::base::random::{Purpose, RandomStreams, mix};
+use crate::base::time::Time;
+use crate::base::timers::{Slots, TimerSlot};
+use crate::base::wire::Wire;
+use crate::config::fault::absent_at_start;
+use crate::config::setup::{Setup, StopCondition, Workload};
+use crate::measure::ledger::{Ledger, Observer};
+use crate::measure::outcome::{CutShort, Digest, NodeTotals, Outcome, RunError, StopReason};
+use crate::measure::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
+use crate::measure::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
+use crate::protocol::actor::Actor;
+use crate::record::event_log::EventLog;
+use crate::record::trace::{OperationTexts, Recorder, Trace, TraceSelection};
+use crate::world::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
 use crate::world::{Admission, Envelope, NodeStatus, TimelineEvent, World};
 
 /// Simulates protocol `A` under `setup` until the run ends.
@@ -424,7 +424,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
-        links.dead_links = crate::cuts::dead_links(&world.run.network, world.run.nodes);
+        links.dead_links = crate::config::cuts::dead_links(&world.run.network, world.run.nodes);
         let end_of_run = if end == Time::NEVER { Time(world.run.duration) } else { world.now };
         let event_answers = world.finish_gathering();
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
@@ -470,7 +470,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             lags,
             doubts: Vec::new(),
             ending: None,
-            implied_roles: crate::roles::Roles::default(),
+            implied_roles: crate::base::roles::Roles::default(),
             late_responses: std::mem::take(&mut world.operations.late_responses),
             refused_while_down: std::mem::take(&mut world.operations.refused_while_down),
             samples,

@@ -1,11 +1,11 @@
 //! Lets a benchmark advance a simulation in steps, whatever its actor and its observer are.
 
 use super::simulate::Simulation;
-use crate::actor::Actor;
-use crate::erased::ErasedJob;
-use crate::ledger::Observer;
-use crate::outcome::{Digest, RunError};
-use crate::setup::Setup;
+use crate::config::setup::Setup;
+use crate::drivers::erased::ErasedJob;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::{Digest, RunError};
+use crate::protocol::actor::Actor;
 
 macro_rules! forward {
     ($(fn $name:ident(&self) -> $type:ty;)*) => {

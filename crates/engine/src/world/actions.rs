@@ -2,18 +2,18 @@
 
 use super::World;
 use super::costs::audit;
-use crate::abridge::abridge;
-use crate::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of};
-use crate::actor::Actor;
-use crate::collections::ChunkSet;
-use crate::context::Effect;
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::message::Message;
-use crate::monitor::Monitor;
-use crate::schedule::Schedule;
-use crate::setup::Setup;
-use crate::violation::PropertyViolation;
+use crate::base::abridge::abridge;
+use crate::base::collections::ChunkSet;
+use crate::base::id::{NodeId, OpId};
+use crate::base::message::Message;
+use crate::base::violation::PropertyViolation;
+use crate::config::setup::Setup;
+use crate::measure::ledger::Observer;
+use crate::protocol::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of};
+use crate::protocol::actor::Actor;
+use crate::protocol::context::Effect;
+use crate::protocol::monitor::Monitor;
+use crate::world::schedule::Schedule;
 use std::fmt::Debug;
 
 /// Evidence shows at most this many characters of a message, which may hold a whole log.
@@ -22,7 +22,7 @@ const SHOWN_CHARS_MAX: usize = 200;
 /// The current [`Step`] of a node. A method would borrow the whole world.
 macro_rules! step {
     ($world:expr, $node:expr) => {
-        $crate::actions::Step {
+        $crate::protocol::actions::Step {
             at: $world.now,
             node: $node,
             nodes: $world.run.nodes,

@@ -7,16 +7,16 @@
 use super::World;
 use super::operations::{ClientPhase, ClientReply};
 use super::stream::WorldEvent;
-use crate::actor::{Actor, ClientStep};
-use crate::chain::Chain;
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::operation_status::OperationStatus;
-use crate::outcome::FormerTarget;
-use crate::reply::ReplyBody;
-use crate::schedule::{Event, Schedule};
-use crate::time::Nanos;
-use crate::wait_causes::Delay;
+use crate::base::chain::Chain;
+use crate::base::id::{NodeId, OpId};
+use crate::base::operation_status::OperationStatus;
+use crate::base::time::Nanos;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::FormerTarget;
+use crate::protocol::actor::{Actor, ClientStep};
+use crate::protocol::reply::ReplyBody;
+use crate::protocol::wait_causes::Delay;
+use crate::world::schedule::{Event, Schedule};
 
 /// The maximum number of redirects that a client follows in one attempt.
 const REDIRECTS_MAX: u32 = 8;

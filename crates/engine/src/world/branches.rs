@@ -1,11 +1,11 @@
 //! Starts a [branch](crate::setup::Branch): replaces the keys of all random streams that a run draws from while it proceeds.
 
 use super::{StreamKeys, TimelineEvent, World};
-use crate::actor::Actor;
-use crate::branch::Priorities;
-use crate::ledger::Observer;
-use crate::random::Purpose;
-use crate::schedule::Schedule;
+use crate::base::random::Purpose;
+use crate::config::branch::Priorities;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]

@@ -11,20 +11,20 @@ use super::stream::{Content, Sent, WorldEvent};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::link::{DropCause, Endpoints, LinkClass, Transit};
-use crate::operation_status::OperationStatus;
-use crate::outcome::RunError;
-use crate::partitions::Partitions;
-use crate::queue::Key;
-use crate::reply::ReplyBody;
-use crate::schedule::{Event, Schedule};
-use crate::time::Nanos;
-use crate::trace::{MessageHeader, MessageKey};
-use crate::wire::Wire;
+use crate::base::chain::Chain;
+use crate::base::id::{NodeId, OpId};
+use crate::base::link::{DropCause, Endpoints, LinkClass, Transit};
+use crate::base::operation_status::OperationStatus;
+use crate::base::queue::Key;
+use crate::base::time::Nanos;
+use crate::base::wire::Wire;
+use crate::config::partitions::Partitions;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::RunError;
+use crate::protocol::actor::Actor;
+use crate::protocol::reply::ReplyBody;
+use crate::record::trace::{MessageHeader, MessageKey};
+use crate::world::schedule::{Event, Schedule};
 
 /// A client. Like a node, it has its own counters for random draws and sequence numbers.
 #[derive(Clone, Debug)]

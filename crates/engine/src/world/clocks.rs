@@ -2,23 +2,23 @@
 //! its distance from *true time*, the simulator's own time.
 
 use super::World;
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::clock::Clock;
-use crate::clock_draws::{DRIFT_LANE, JUMPS_LANE, OFFSET_LANE, PHASE_LANE};
-use crate::collections::CompactSort;
-use crate::fault::{Fault, ScheduledFault};
-use crate::id::NodeId;
-use crate::latency::RandomDuration;
-use crate::ledger::Observer;
-use crate::outcome::{ClockBound, RunError};
-use crate::queue::Key;
-use crate::random::StreamKey;
-use crate::schedule::{Event, Schedule};
-use crate::setup::Setup;
-use crate::spread::Spread;
-use crate::time::{Nanos, Time};
-use crate::timers::Slots;
+use crate::base::chain::Chain;
+use crate::base::collections::CompactSort;
+use crate::base::id::NodeId;
+use crate::base::latency::RandomDuration;
+use crate::base::queue::Key;
+use crate::base::random::StreamKey;
+use crate::base::spread::Spread;
+use crate::base::time::{Nanos, Time};
+use crate::base::timers::Slots;
+use crate::config::clock_draws::{DRIFT_LANE, JUMPS_LANE, OFFSET_LANE, PHASE_LANE};
+use crate::config::fault::{Fault, ScheduledFault};
+use crate::config::setup::Setup;
+use crate::devices::clock::Clock;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::{ClockBound, RunError};
+use crate::protocol::actor::Actor;
+use crate::world::schedule::{Event, Schedule};
 
 /// The initial clock of each replica. Empty if all clocks show true time throughout the run.
 pub(super) fn build_clocks(run: &Setup, key: StreamKey) -> Vec<Clock> {

@@ -2,21 +2,21 @@
 
 use super::World;
 use super::actions::abbreviate;
-use crate::actions::{Audit, Cost, CostEvent, CostModel, Step};
-use crate::actor::Actor;
-use crate::collections::ChunkSet;
-use crate::fault::Fault;
-use crate::finding::Finding;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::message::Message;
-use crate::random::Probability;
-use crate::schedule::Schedule;
-use crate::script::Fate;
-use crate::setup::{Link, Setup};
-use crate::spread::Spread;
-use crate::timers::Timer;
-use crate::violation::PropertyViolation;
+use crate::base::collections::ChunkSet;
+use crate::base::id::NodeId;
+use crate::base::message::Message;
+use crate::base::random::Probability;
+use crate::base::spread::Spread;
+use crate::base::timers::Timer;
+use crate::base::violation::PropertyViolation;
+use crate::config::fault::Fault;
+use crate::config::script::Fate;
+use crate::config::setup::{Link, Setup};
+use crate::measure::ledger::Observer;
+use crate::protocol::actions::{Audit, Cost, CostEvent, CostModel, Step};
+use crate::protocol::actor::Actor;
+use crate::protocol::finding::Finding;
+use crate::world::schedule::Schedule;
 use std::fmt::Debug;
 
 /// Shows an event to the cost model, if the run has one. A method would borrow the whole world.
@@ -25,7 +25,7 @@ macro_rules! audit {
         if A::MAY_AUDIT_COSTS
             && let Some(auditor) = &mut $world.auditor
         {
-            $crate::hint::cold_path();
+            $crate::base::hint::cold_path();
             let violations = auditor.observe(&$crate::world::actions::step!($world, $node), $event, $world.overflows > 0);
             if !violations.is_empty() || !$world.observations.judged_waits.is_empty() {
                 $world.record_waste($node, violations);

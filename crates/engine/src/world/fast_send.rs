@@ -2,21 +2,21 @@
 //! see. [`super::send`] handles all other messages, and would give the same result for these.
 
 use super::{Node, World};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::context::Effect;
-use crate::headlines::TrafficMeter;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::LinkClass;
-use crate::message::Message;
-use crate::network::FastPath;
-use crate::partitions::BlockedRecipients;
-use crate::queue::Key;
-use crate::random::StreamKey;
-use crate::schedule::Schedule;
-use crate::time::{Nanos, Time};
-use crate::wire::Wire;
+use crate::base::chain::Chain;
+use crate::base::id::NodeId;
+use crate::base::link::LinkClass;
+use crate::base::message::Message;
+use crate::base::queue::Key;
+use crate::base::random::StreamKey;
+use crate::base::time::{Nanos, Time};
+use crate::base::wire::Wire;
+use crate::config::partitions::BlockedRecipients;
+use crate::devices::network::FastPath;
+use crate::measure::headlines::TrafficMeter;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::context::Effect;
+use crate::world::schedule::Schedule;
 
 /// The parts of the world that one replica needs for sending. They are looked up once for all the messages of a handler.
 pub(super) struct FastSender<'w, A: Actor, O: Observer, S> {

@@ -6,18 +6,18 @@
 use super::stream::{StatusChange, WorldEvent};
 use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World};
-use crate::activations::EndedActivations;
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::clock_draws::configured_drift;
-use crate::disk::Damage;
-use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
-use crate::id::{NodeId, NodeSet};
-use crate::ledger::Observer;
-use crate::monitor::Monitor;
-use crate::network::DegradationStats;
-use crate::outcome::RunError;
-use crate::schedule::Schedule;
+use crate::base::activations::EndedActivations;
+use crate::base::chain::Chain;
+use crate::base::id::{NodeId, NodeSet};
+use crate::config::clock_draws::configured_drift;
+use crate::config::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
+use crate::devices::disk::Damage;
+use crate::devices::network::DegradationStats;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::RunError;
+use crate::protocol::actor::Actor;
+use crate::protocol::monitor::Monitor;
+use crate::world::schedule::Schedule;
 use std::collections::VecDeque;
 
 /// What one application of a fault changed.

@@ -1,20 +1,20 @@
-//! Leads messages through the [inbound queues](crate::network::inbound). When such a message is due, the driver puts its entry
+//! Leads messages through the [inbound queues](crate::devices::network::inbound). When such a message is due, the driver puts its entry
 //! back with a later time. Untimed drivers see only the final arrival.
 
 use super::World;
 use super::stream::WorldEvent;
-use crate::actor::Actor;
-use crate::events::Occurrence;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::{DropCause, Endpoints, LinkClass};
-use crate::meter::InboundQueue;
-use crate::queue::Key;
-use crate::retries::RetryCause;
-use crate::schedule::Schedule;
-use crate::time::{Nanos, Time};
-use crate::trace::{MessageHeader, MessageKey};
-use crate::wait_causes::Delay;
+use crate::base::id::NodeId;
+use crate::base::link::{DropCause, Endpoints, LinkClass};
+use crate::base::meter::InboundQueue;
+use crate::base::queue::Key;
+use crate::base::time::{Nanos, Time};
+use crate::measure::events::Occurrence;
+use crate::measure::ledger::Observer;
+use crate::measure::retries::RetryCause;
+use crate::protocol::actor::Actor;
+use crate::protocol::wait_causes::Delay;
+use crate::record::trace::{MessageHeader, MessageKey};
+use crate::world::schedule::Schedule;
 
 /// A message that has an inbound queue ahead of it.
 #[derive(Clone, Copy, Debug)]

@@ -1,16 +1,16 @@
 //! Tracks whether the system has an available leader: one that is up and reaches its quorum, or else half of the members.
 
 use super::{NodeStatus, World};
-use crate::activations::EndedActivations;
-use crate::actor::Actor;
-use crate::cuts::{as_cut, dead_links};
-use crate::fact::Leadership;
-use crate::fault::Fault;
-use crate::id::{NodeId, NodeSet};
-use crate::leader_quorum::Voters;
-use crate::ledger::Observer;
-use crate::partitions::Partitions;
-use crate::schedule::Schedule;
+use crate::base::activations::EndedActivations;
+use crate::base::fact::Leadership;
+use crate::base::id::{NodeId, NodeSet};
+use crate::config::cuts::{as_cut, dead_links};
+use crate::config::fault::Fault;
+use crate::config::leader_quorum::Voters;
+use crate::config::partitions::Partitions;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn record_leadership(&mut self, node: NodeId, change: Leadership) {

@@ -25,6 +25,7 @@ mod relay;
 mod resets;
 mod retries;
 mod sampling;
+pub(crate) mod schedule;
 mod send;
 mod states;
 mod step_log;
@@ -34,45 +35,45 @@ mod triggers;
 mod twins;
 mod unsent;
 
-use crate::actor::Actor;
-use crate::branch::Priorities;
-use crate::chain::Chain;
-use crate::choices::{ChoiceScript, ChoiceSource};
-use crate::clock::Clock;
-use crate::collections::{ChunkMap, HashMap};
-use crate::context::{Context, Effect};
-use crate::convergence::Convergence;
-use crate::coverage::Coverage;
-use crate::events::Gatherer;
-use crate::fault::absent_at_start;
-use crate::fault::timeline::FaultLog;
-use crate::headlines::HeadlineMeter;
-use crate::id::{NodeId, NodeSet};
-use crate::leaders::LeaderTracker;
-use crate::ledger::{CLIENT_KINDS, Observer};
-use crate::link::LinkClass;
-use crate::message::Message;
-use crate::meter::Meter;
-use crate::monitor::Monitor;
-use crate::named_steps::StepProgress;
-use crate::network::Links;
-use crate::observations::Observations;
-use crate::outcome::{DigestMismatch, FaultRecord, RunError};
-use crate::partitions::Partitions;
-use crate::queue::Key;
-use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
-use crate::retries::RetryTracker;
-use crate::rivals::RivalLeaders;
-use crate::schedule::{Event, Schedule};
-use crate::script::{ActiveScript, NodeDraw};
-use crate::setup::{Setup, TieBreak};
-use crate::signature::Signatures;
-use crate::time::Time;
-use crate::timers::Timer;
-use crate::trace::Recorder;
-use crate::violation::Violation;
-use crate::wire::Wire;
-use crate::workload::{RequestFactory, Workload};
+use crate::base::chain::Chain;
+use crate::base::collections::{ChunkMap, HashMap};
+use crate::base::id::{NodeId, NodeSet};
+use crate::base::link::LinkClass;
+use crate::base::message::Message;
+use crate::base::meter::Meter;
+use crate::base::queue::Key;
+use crate::base::random::{Permutation, Purpose, RandomStreams, StreamKey};
+use crate::base::signature::Signatures;
+use crate::base::time::Time;
+use crate::base::timers::Timer;
+use crate::base::violation::Violation;
+use crate::base::wire::Wire;
+use crate::config::branch::Priorities;
+use crate::config::fault::absent_at_start;
+use crate::config::fault::timeline::FaultLog;
+use crate::config::named_steps::StepProgress;
+use crate::config::partitions::Partitions;
+use crate::config::script::{ActiveScript, NodeDraw};
+use crate::config::setup::{Setup, TieBreak};
+use crate::config::workload::{RequestFactory, Workload};
+use crate::devices::clock::Clock;
+use crate::devices::network::Links;
+use crate::measure::convergence::Convergence;
+use crate::measure::events::Gatherer;
+use crate::measure::headlines::HeadlineMeter;
+use crate::measure::leaders::LeaderTracker;
+use crate::measure::ledger::{CLIENT_KINDS, Observer};
+use crate::measure::outcome::{DigestMismatch, FaultRecord, RunError};
+use crate::measure::retries::RetryTracker;
+use crate::measure::rivals::RivalLeaders;
+use crate::protocol::actor::Actor;
+use crate::protocol::choices::{ChoiceScript, ChoiceSource};
+use crate::protocol::context::{Context, Effect};
+use crate::protocol::coverage::Coverage;
+use crate::protocol::monitor::Monitor;
+use crate::protocol::observations::Observations;
+use crate::record::trace::Recorder;
+use crate::world::schedule::{Event, Schedule};
 pub(crate) use actions::Actions;
 use actions::report_durable;
 use byzantine::ByzantineNodes;
@@ -148,7 +149,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     headlines: Option<Box<HeadlineMeter>>,
     /// Whether the run has a recorder, a sampler or a gatherer.
     has_optional_observers: bool,
-    pub(crate) deliveries: Option<Box<crate::deliveries::Deliveries>>,
+    pub(crate) deliveries: Option<Box<crate::measure::deliveries::Deliveries>>,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.

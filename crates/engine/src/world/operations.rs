@@ -5,17 +5,17 @@
 //! several attempts, and each attempt may take several rounds of requests.
 
 use super::World;
-use crate::actor::Actor;
-use crate::collections::{ChunkMap, ChunkSet, HashMap};
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::operation_status::OperationStatus;
-use crate::outcome::{FormerTarget, OperationOutcome};
-use crate::reply::ReplyBody;
-use crate::schedule::{Event, Schedule};
-use crate::setup::PlannedOperation;
-use crate::time::{Nanos, Time};
-use crate::workload::Access;
+use crate::base::collections::{ChunkMap, ChunkSet, HashMap};
+use crate::base::id::{NodeId, OpId};
+use crate::base::operation_status::OperationStatus;
+use crate::base::time::{Nanos, Time};
+use crate::config::setup::PlannedOperation;
+use crate::config::workload::Access;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::{FormerTarget, OperationOutcome};
+use crate::protocol::actor::Actor;
+use crate::protocol::reply::ReplyBody;
+use crate::world::schedule::{Event, Schedule};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 

@@ -4,15 +4,15 @@
 
 use super::World;
 use super::clients::Client;
-use crate::actor::Actor;
-use crate::collections::ChunkSet;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::random::{Permutation, RandomStreams};
-use crate::schedule::{Event, Schedule};
-use crate::setup::{PlannedOperation, Setup};
-use crate::time::Nanos;
-use crate::workload::{ClientOperation, ListedOperation, LoadModel, ReplicaChoice, RequestGenerator};
+use crate::base::collections::ChunkSet;
+use crate::base::id::NodeId;
+use crate::base::random::{Permutation, RandomStreams};
+use crate::base::time::Nanos;
+use crate::config::setup::{PlannedOperation, Setup};
+use crate::config::workload::{ClientOperation, ListedOperation, LoadModel, ReplicaChoice, RequestGenerator};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::{Event, Schedule};
 
 #[derive(Clone, Debug)]
 pub(crate) struct PopulationState {

@@ -2,12 +2,12 @@
 //! that models this supplies the messages, with [`Actor::messages_while_down`]. The machine of an absent node is gone, and silent.
 
 use super::World;
-use crate::actor::Actor;
-use crate::chain::{Chain, Work};
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::monitor::Monitor;
-use crate::schedule::Schedule;
+use crate::base::chain::{Chain, Work};
+use crate::base::id::NodeId;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::monitor::Monitor;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends the resets of a node that has just crashed.

@@ -1,13 +1,13 @@
 //! Passes messages to the [tracker of retries](crate::retries).
 
 use super::{NodeStatus, World};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::Endpoints;
-use crate::retries::RetryCause;
-use crate::schedule::Schedule;
+use crate::base::chain::Chain;
+use crate::base::id::NodeId;
+use crate::base::link::Endpoints;
+use crate::measure::ledger::Observer;
+use crate::measure::retries::RetryCause;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Decides whether the message that is about to be routed is a retry. For a multicast over a tree, `to` is the sender.

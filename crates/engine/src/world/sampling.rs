@@ -2,14 +2,14 @@
 //! its own.
 
 use super::{NodeStatus, World};
-use crate::actor::Actor;
-use crate::convergence::Convergence;
-use crate::id::{NodeId, OpId};
-use crate::ledger::{CLIENT_KINDS, Ledger, Observer};
-use crate::monitoring::{Sample, Traffic};
-use crate::operation_status::OperationStatus;
-use crate::outcome::OperationOutcome;
-use crate::time::{Nanos, Time};
+use crate::base::id::{NodeId, OpId};
+use crate::base::operation_status::OperationStatus;
+use crate::base::time::{Nanos, Time};
+use crate::measure::convergence::Convergence;
+use crate::measure::ledger::{CLIENT_KINDS, Ledger, Observer};
+use crate::measure::monitoring::{Sample, Traffic};
+use crate::measure::outcome::OperationOutcome;
+use crate::protocol::actor::Actor;
 use std::collections::VecDeque;
 use std::mem::replace;
 

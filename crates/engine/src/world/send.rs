@@ -8,22 +8,22 @@ use super::stream::{Content, Sent, WorldEvent};
 use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::hint::cold_path;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::{DropCause, Endpoints, LinkClass, Transit, TransitCorruption};
-use crate::message::Message;
-use crate::meter::InboundQueue;
-use crate::network::NextHop;
-use crate::outcome::RunError;
-use crate::queue::Key;
-use crate::route::Route;
-use crate::schedule::Schedule;
-use crate::script::Fate;
-use crate::time::Nanos;
-use crate::trace::{MessageHeader, MessageKey};
+use crate::base::chain::Chain;
+use crate::base::hint::cold_path;
+use crate::base::id::NodeId;
+use crate::base::link::{DropCause, Endpoints, LinkClass, Transit, TransitCorruption};
+use crate::base::message::Message;
+use crate::base::meter::InboundQueue;
+use crate::base::queue::Key;
+use crate::base::route::Route;
+use crate::base::time::Nanos;
+use crate::config::script::Fate;
+use crate::devices::network::NextHop;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::RunError;
+use crate::protocol::actor::Actor;
+use crate::record::trace::{MessageHeader, MessageKey};
+use crate::world::schedule::Schedule;
 
 /// The queue keys for the arrival of a message and of its duplicate, if there is one.
 pub(super) struct LinkArrival {

@@ -1,17 +1,17 @@
 //! Reads the states of nodes for traces and measures, and gives the nodes their initial disks. Reading never changes a run.
 
 use super::{NodeStatus, World};
-use crate::actor::Actor;
-use crate::context::Effect;
-use crate::fault::{Fault, ScheduledFault};
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::schedule::Schedule;
-use crate::state::State;
-use crate::state::log::{PrivateState, Snapshot, StateChange, TRACED_NODES_MAX};
-use crate::time::Time;
-use crate::timers::Slots;
-use crate::trace::truncated_debug_text;
+use crate::base::id::NodeId;
+use crate::base::time::Time;
+use crate::base::timers::Slots;
+use crate::config::fault::{Fault, ScheduledFault};
+use crate::config::state::State;
+use crate::config::state::log::{PrivateState, Snapshot, StateChange, TRACED_NODES_MAX};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::context::Effect;
+use crate::record::trace::truncated_debug_text;
+use crate::world::schedule::Schedule;
 
 /// A trace that begins later shows only the last records of a disk.
 const EARLIER_RECORDS_MAX: usize = 20;

@@ -1,11 +1,11 @@
 //! What exploration must know about a step, and cannot read from the world afterwards.
 
 use super::World;
-use crate::actor::Actor;
-use crate::id::{NodeId, OpId, UpdateId};
-use crate::ledger::Observer;
-use crate::schedule::{Event, Schedule};
-use crate::time::{Nanos, Time};
+use crate::base::id::{NodeId, OpId, UpdateId};
+use crate::base::time::{Nanos, Time};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::{Event, Schedule};
 use std::ops::RangeInclusive;
 
 #[derive(Clone, Debug)]

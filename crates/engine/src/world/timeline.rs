@@ -2,12 +2,11 @@
 //! triggers and inbox overflows add more during the run.
 
 use super::states::Probe;
-use crate::collections::ChunkMap;
-use crate::collections::CompactSort;
-use crate::id::{NodeId, OpId};
-use crate::named_steps::StepAction;
-use crate::setup::{PlannedOperation, Setup};
-use crate::time::Time;
+use crate::base::collections::{ChunkMap, CompactSort};
+use crate::base::id::{NodeId, OpId};
+use crate::base::time::Time;
+use crate::config::named_steps::StepAction;
+use crate::config::setup::{PlannedOperation, Setup};
 
 /// An external event. The `usize` fields are indices into the setup's lists of branches, network changes and faults.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

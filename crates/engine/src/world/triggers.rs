@@ -3,18 +3,18 @@
 //! possible the fault is applied immediately, so that a node can crash between two sends of one handler.
 
 use super::{NodeStatus, TimelineEvent, World};
-use crate::actor::Actor;
-use crate::fact::FactKind;
-use crate::fault::{Fault, TriggerEvent};
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::message::MessageKind;
-use crate::nemesis::Reactor;
-use crate::outcome::FaultRecord;
-use crate::random::mix;
-use crate::schedule::Schedule;
-use crate::setup::Setup;
-use crate::state_summary::StateSummary;
+use crate::base::fact::FactKind;
+use crate::base::id::NodeId;
+use crate::base::message::MessageKind;
+use crate::base::random::mix;
+use crate::config::fault::{Fault, TriggerEvent};
+use crate::config::nemesis::Reactor;
+use crate::config::setup::Setup;
+use crate::measure::ledger::Observer;
+use crate::measure::outcome::FaultRecord;
+use crate::protocol::actor::Actor;
+use crate::protocol::state_summary::StateSummary;
+use crate::world::schedule::Schedule;
 
 /// What waits for each action. Outer vectors are indexed by fact or message kind.
 #[derive(Clone, Debug, Default)]
@@ -35,7 +35,7 @@ enum Waiter {
     Fault(usize),
     /// An index into the triggered kinds of the nemesis.
     Pattern(usize),
-    /// The [coverage](crate::coverage) of the run, with a hash of the action. As a waiter, it costs other runs nothing.
+    /// The [coverage](crate::protocol::coverage) of the run, with a hash of the action. As a waiter, it costs other runs nothing.
     Coverage(u64),
 }
 

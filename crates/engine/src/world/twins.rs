@@ -8,19 +8,19 @@
 use super::byzantine::DelayedSend;
 use super::hosts::Envelope;
 use super::{NodeStatus, World};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::collections::ChunkMap;
-use crate::context::{Context, Effect};
-use crate::disk::{Damage, Disk};
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::random::{Draw, mix};
-use crate::schedule::Schedule;
-use crate::script::NodeDraw;
-use crate::time::{Nanos, Time};
-use crate::timers::{Slots, Timer};
-use crate::wire::Wire;
+use crate::base::chain::Chain;
+use crate::base::collections::ChunkMap;
+use crate::base::id::{NodeId, OpId};
+use crate::base::random::{Draw, mix};
+use crate::base::time::{Nanos, Time};
+use crate::base::timers::{Slots, Timer};
+use crate::base::wire::Wire;
+use crate::config::script::NodeDraw;
+use crate::devices::disk::{Damage, Disk};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::context::{Context, Effect};
+use crate::world::schedule::Schedule;
 
 /// Distinguishes the twin's events in the node's event digest.
 const TWIN_MARK: u64 = 48 << 56;

@@ -4,17 +4,17 @@
 
 use super::World;
 use super::stream::WorldEvent;
-use crate::actor::Actor;
-use crate::collections::{HashMap, HashSet};
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::{DropCause, Endpoints, LinkClass};
-use crate::queue::Key;
-use crate::schedule::{Event, Schedule};
-use crate::script::Fate;
-use crate::time::{Nanos, Time};
-use crate::trace::{MessageHeader, MessageKey};
-use crate::wait_causes::Delay;
+use crate::base::collections::{HashMap, HashSet};
+use crate::base::id::NodeId;
+use crate::base::link::{DropCause, Endpoints, LinkClass};
+use crate::base::queue::Key;
+use crate::base::time::{Nanos, Time};
+use crate::config::script::Fate;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::wait_causes::Delay;
+use crate::record::trace::{MessageHeader, MessageKey};
+use crate::world::schedule::{Event, Schedule};
 
 /// When a message leaves its sender, and what it waits for on an ordered link.
 #[derive(Clone, Copy, Debug)]

@@ -18,11 +18,11 @@ mod transitions;
 mod walk;
 mod witness;
 
-use crate::actor::Actor;
-use crate::erased::ErasedJob;
-use crate::exploration::SearchBounds;
-use crate::setup::{Setup, Workload};
-use crate::violation::Violation;
+use crate::base::violation::Violation;
+use crate::config::exploration::SearchBounds;
+use crate::config::setup::{Setup, Workload};
+use crate::drivers::erased::ErasedJob;
+use crate::protocol::actor::Actor;
 pub use step::PathStep;
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,12 +6,12 @@
 use super::parts::hash_of;
 use super::space::{FIRST_NODE, HAS_BEGUN, Space};
 use super::step::SearchWorld;
-use crate::actor::Actor;
-use crate::collections::{HashMap, HashSet};
-use crate::id::NodeId;
-use crate::moment_watcher::WatcherRef;
-use crate::state::State;
-use crate::state::log::Snapshot;
+use crate::base::collections::{HashMap, HashSet};
+use crate::base::id::NodeId;
+use crate::config::moment_watcher::WatcherRef;
+use crate::config::state::State;
+use crate::config::state::log::Snapshot;
+use crate::protocol::actor::Actor;
 use crate::world::NodeStatus;
 
 /// The watched variables of a node that is up.

@@ -3,8 +3,8 @@
 use super::parts::{MessagePart, PartId};
 use super::space::{CLIENTS, CRASHES, DUPLICATIONS, LIES, LOSSES, Space, TIMERS, count_earlier, slot_of};
 use super::step::{Action, SearchWorld};
-use crate::id::NodeId;
-use crate::schedule::Event;
+use crate::base::id::NodeId;
+use crate::world::schedule::Event;
 use crate::world::{ClientPhase, NodeStatus};
 
 /// The number of values with which a liar calls [`crate::Message::forge`].

@@ -2,10 +2,10 @@
 
 use super::parts::{PartId, hash_of};
 use super::space::{CHECKS, FIRST_NODE, Space};
-use crate::actor::Actor;
-use crate::collections::HashMap;
-use crate::exploration::Fixation;
-use crate::state::Datum;
+use crate::base::collections::HashMap;
+use crate::config::exploration::Fixation;
+use crate::config::state::Datum;
+use crate::protocol::actor::Actor;
 use crate::world::NodeStatus;
 
 /// The hash of the decision in each state of a node that was asked for one.

@@ -7,12 +7,12 @@ use super::space::{CLIENTS, HAS_BEGUN, Space, TIME, slot_of};
 use super::transitions::{COMBINATIONS_MAX, Start, Transition};
 use super::walk::Walk;
 use super::{PathStep, SearchResult};
-use crate::choices::ChoiceScript;
-use crate::collections::{HashMap, HashSet};
-use crate::erased::ErasedJob;
-use crate::exploration::{Coverage, Judgement, SearchBounds, SearchStop, SupervisorRef};
-use crate::time::{MILLISECOND, Nanos};
-use crate::violation::Violation;
+use crate::base::collections::{HashMap, HashSet};
+use crate::base::time::{MILLISECOND, Nanos};
+use crate::base::violation::Violation;
+use crate::config::exploration::{Coverage, Judgement, SearchBounds, SearchStop, SupervisorRef};
+use crate::drivers::erased::ErasedJob;
+use crate::protocol::choices::ChoiceScript;
 
 /// The least times between two steps of a run that are tried. The first is easier to read, and the second changes clocks less.
 const STEP_GAPS: [Nanos; 2] = [MILLISECOND, 1];

@@ -8,12 +8,12 @@ use super::parts::{MessagePart, PartId, Parts};
 use super::step::SearchWorld;
 use super::transitions::{Memo, Outcome};
 use super::witness::Witness;
-use crate::actor::Actor;
-use crate::collections::HashMap;
-use crate::erased::ErasedJob;
-use crate::exploration::{Exploration, Hints};
-use crate::id::NodeId;
-use crate::random::mix;
+use crate::base::collections::HashMap;
+use crate::base::id::NodeId;
+use crate::base::random::mix;
+use crate::config::exploration::{Exploration, Hints};
+use crate::drivers::erased::ErasedJob;
+use crate::protocol::actor::Actor;
 use crate::world::NodeStatus;
 
 pub(super) const LOSSES: usize = 0;

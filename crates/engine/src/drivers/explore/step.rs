@@ -1,16 +1,16 @@
 //! The steps of a path, and their execution in a world without timing.
 
-use crate::actor::Actor;
-use crate::choices::ChoiceScript;
+use crate::base::id::{NodeId, OpId};
+use crate::base::message::Message;
+use crate::base::random::Probability;
+use crate::base::time::Time;
+use crate::base::violation::Violation;
+use crate::config::fault::{Behaviour, Fault};
 use crate::drivers::UntimedWorld;
-use crate::erased::{ErasedActor, ErasedJob};
-use crate::fault::{Behaviour, Fault};
-use crate::id::{NodeId, OpId};
-use crate::message::Message;
-use crate::random::Probability;
-use crate::schedule::{Event, SentMessage};
-use crate::time::Time;
-use crate::violation::Violation;
+use crate::drivers::erased::{ErasedActor, ErasedJob};
+use crate::protocol::actor::Actor;
+use crate::protocol::choices::ChoiceScript;
+use crate::world::schedule::{Event, SentMessage};
 use std::fmt;
 
 pub(super) type SearchWorld = UntimedWorld<ErasedActor>;

@@ -6,15 +6,15 @@
 use super::step::Action;
 use super::timing::Timing;
 use super::walk::{Transfer, Walk};
-use crate::fault::{Fault, ScheduledFault, UnsyncedTail};
-use crate::id::{NodeId, NodeSet};
-use crate::link::{DropCause, Transit, TransitCorruption};
-use crate::schedule::Event;
-use crate::script::{NodeDraw, Outcomes, Script};
-use crate::time::{Nanos, Time};
-use crate::timetable::Timetable;
-use crate::workload::ListedOperation;
+use crate::base::id::{NodeId, NodeSet};
+use crate::base::link::{DropCause, Transit, TransitCorruption};
+use crate::base::time::{Nanos, Time};
+use crate::config::fault::{Fault, ScheduledFault, UnsyncedTail};
+use crate::config::script::{NodeDraw, Outcomes, Script};
+use crate::config::timetable::Timetable;
+use crate::config::workload::ListedOperation;
 use crate::world::NodeStatus;
+use crate::world::schedule::Event;
 use std::collections::BTreeMap;
 
 impl Walk {

@@ -1,6 +1,6 @@
 //! Gives the steps of a path times, by solving a system of difference constraints.
 
-use crate::time::Nanos;
+use crate::base::time::Nanos;
 
 /// The earliest times that satisfy all constraints so far. Step 0 is at time 0.
 pub(super) struct Timing {

@@ -5,13 +5,13 @@ use super::moves::{Input, Move};
 use super::parts::{MessagePart, PartId, hash_of};
 use super::space::{CHECKS, CLIENTS, FIRST_NODE, Space, TIME, slot_of};
 use super::step::{Action, SearchWorld};
-use crate::choices::ChoiceScript;
-use crate::collections::ChunkSet;
-use crate::id::NodeId;
-use crate::leaders::LeaderTracker;
-use crate::random::mix;
-use crate::rivals::RivalLeaders;
-use crate::time::Time;
+use crate::base::collections::ChunkSet;
+use crate::base::id::NodeId;
+use crate::base::random::mix;
+use crate::base::time::Time;
+use crate::measure::leaders::LeaderTracker;
+use crate::measure::rivals::RivalLeaders;
+use crate::protocol::choices::ChoiceScript;
 use crate::world::{NodeStatus, StepEntry};
 use std::ops::Range;
 
@@ -240,7 +240,7 @@ impl Space {
     /// Takes the messages that the last step has sent out of the world.
     fn store_sends(&mut self) -> Vec<PartId> {
         let messages = std::mem::take(&mut self.world.schedule.messages);
-        let store = |sent: crate::schedule::SentMessage<_>| {
+        let store = |sent: crate::world::schedule::SentMessage<_>| {
             let is_ordered = self.world.links.order.covers(sent.class) || (self.has_urgent_events && sent.from == sent.to);
             self.has_ordered_messages |= is_ordered;
             self.parts.store_message(&MessagePart { sent, is_ordered, is_under_test: false })

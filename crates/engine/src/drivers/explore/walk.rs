@@ -1,15 +1,15 @@
 //! Executes a path in a world of its own, and notes when each message, timer and forced write begins and ends.
 
 use super::step::{Action, PathStep, SearchWorld};
-use crate::choices::ChoiceScript;
-use crate::collections::ChunkMap;
-use crate::erased::ErasedJob;
-use crate::id::NodeId;
-use crate::schedule::Event;
-use crate::script::ActiveScript;
-use crate::setup::Setup;
-use crate::time::{Nanos, Time};
+use crate::base::collections::ChunkMap;
+use crate::base::id::NodeId;
+use crate::base::time::{Nanos, Time};
+use crate::config::script::ActiveScript;
+use crate::config::setup::Setup;
+use crate::drivers::erased::ErasedJob;
+use crate::protocol::choices::ChoiceScript;
 use crate::world::StepEntry;
+use crate::world::schedule::Event;
 use std::ops::RangeInclusive;
 
 /// A message on a link. Here and below, a `usize` is the index of a step.

@@ -1,12 +1,12 @@
 //! The checks of actions keep states that cannot be hashed. A digest of their inputs identifies those states instead.
 
 use super::parts::hash_of;
-use crate::actions::{Checker, Reply};
-use crate::erased::{ErasedActor, ErasedProtocol};
-use crate::erased_values::{ErasedMessage, ErasedValue};
-use crate::fact::Leadership;
-use crate::id::NodeId;
-use crate::time::Time;
+use crate::base::erased_values::{ErasedMessage, ErasedValue};
+use crate::base::fact::Leadership;
+use crate::base::id::NodeId;
+use crate::base::time::Time;
+use crate::drivers::erased::{ErasedActor, ErasedProtocol};
+use crate::protocol::actions::{Checker, Reply};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 

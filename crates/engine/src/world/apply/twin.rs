@@ -1,19 +1,19 @@
 //! Applies the effects of a node's [twin](crate::world::twins). Its messages and replies leave as the node's own. Its timers and
 //! records stay apart from the original's, and monitors and checks get none of its reports.
 
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::collections::ChunkSet;
-use crate::context::Effect;
-use crate::id::{NodeId, OpId};
-use crate::ledger::Observer;
-use crate::random::Draw;
-use crate::reply::ReplyBody;
-use crate::schedule::Schedule;
-use crate::script::NodeDraw;
-use crate::time::Nanos;
-use crate::timers::Timer;
+use crate::base::chain::Chain;
+use crate::base::collections::ChunkSet;
+use crate::base::id::{NodeId, OpId};
+use crate::base::random::Draw;
+use crate::base::time::Nanos;
+use crate::base::timers::Timer;
+use crate::config::script::NodeDraw;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::context::Effect;
+use crate::protocol::reply::ReplyBody;
 use crate::world::World;
+use crate::world::schedule::Schedule;
 use crate::world::twins::Side;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {

@@ -1,15 +1,15 @@
 //! Models the processor time of sending. A message waits in its host's outbox, and counts as sent only when it leaves.
 
 use super::Job;
-use crate::actor::Actor;
-use crate::id::NodeId;
-use crate::latency::{RandomDuration, Sampler};
-use crate::ledger::Observer;
-use crate::schedule::Schedule;
-use crate::setup::{HostGroup, TimePerByte};
-use crate::time::Time;
+use crate::base::id::NodeId;
+use crate::base::latency::{RandomDuration, Sampler};
+use crate::base::time::Time;
+use crate::config::setup::{HostGroup, TimePerByte};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
 use crate::world::World;
 use crate::world::byzantine::DelayedSend;
+use crate::world::schedule::Schedule;
 
 #[derive(Clone, Debug)]
 pub(super) struct SendTime {

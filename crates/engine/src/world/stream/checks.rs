@@ -2,15 +2,15 @@
 //! the effects of a handler, before those become events.
 
 use super::WorldEvent;
-use crate::actions::{CostEvent, Input};
-use crate::actor::Actor;
-use crate::ledger::Observer;
-use crate::monitor::Monitor;
-use crate::schedule::Schedule;
-use crate::timers::Timer;
+use crate::base::timers::Timer;
+use crate::measure::ledger::Observer;
+use crate::protocol::actions::{CostEvent, Input};
+use crate::protocol::actor::Actor;
+use crate::protocol::monitor::Monitor;
 use crate::world::World;
 use crate::world::actions::step;
 use crate::world::costs::audit;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cfg_attr(not(unoptimised), inline(always))]

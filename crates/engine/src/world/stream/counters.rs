@@ -1,15 +1,15 @@
 //! Counts events in the ledger, which also hashes them for the run's digest, and tells the tracker of retries about losses.
 
 use super::{Content, Sent, StatusChange, WorldEvent};
-use crate::actor::Actor;
-use crate::fault::timeline::Impairment;
-use crate::id::NodeId;
-use crate::ledger::Observer;
-use crate::link::{DropCause, LinkClass};
-use crate::queue::Key;
-use crate::schedule::Schedule;
-use crate::trace::MessageHeader;
+use crate::base::id::NodeId;
+use crate::base::link::{DropCause, LinkClass};
+use crate::base::queue::Key;
+use crate::config::fault::timeline::Impairment;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::record::trace::MessageHeader;
 use crate::world::World;
+use crate::world::schedule::Schedule;
 
 /// These constants are hashed into a node's event digest, to distinguish the kinds of event.
 const TIMER_MARK: u64 = 1 << 56;

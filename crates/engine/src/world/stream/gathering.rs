@@ -1,13 +1,13 @@
 //! Reports events to the [`Gatherer`], if the run has queries about them, and to the sampler of a monitored run.
 
 use super::{StatusChange, WorldEvent};
-use crate::actor::Actor;
-use crate::events::{EventValues, Gatherer, Occurrence};
-use crate::fact::Fact as _;
-use crate::ledger::Observer;
-use crate::schedule::Schedule;
-use crate::time::Time;
+use crate::base::fact::Fact as _;
+use crate::base::time::Time;
+use crate::measure::events::{EventValues, Gatherer, Occurrence};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
 use crate::world::World;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn start_gathering(&mut self) {

@@ -1,19 +1,19 @@
 //! Reports events to the [`HeadlineMeter`], if the run has one.
 
 use super::{Content, StatusChange, WorldEvent};
-use crate::actor::Actor;
-use crate::chain::{Chain, Work};
-use crate::fact::Fact as _;
-use crate::fault::Fault;
-use crate::headlines::{HeadlineMeter, Headlines};
-use crate::id::OpId;
-use crate::ledger::Observer;
-use crate::link::LinkClass;
-use crate::schedule::Schedule;
-use crate::setup::Setup;
-use crate::time::Time;
-use crate::timers::Slots;
-use crate::workload::Access;
+use crate::base::chain::{Chain, Work};
+use crate::base::fact::Fact as _;
+use crate::base::id::OpId;
+use crate::base::link::LinkClass;
+use crate::base::time::Time;
+use crate::base::timers::Slots;
+use crate::config::fault::Fault;
+use crate::config::setup::Setup;
+use crate::config::workload::Access;
+use crate::measure::headlines::{HeadlineMeter, Headlines};
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::world::schedule::Schedule;
 use crate::world::{NodeStatus, World};
 
 /// `generated` holds the kinds of the operations that follow the planned ones.

@@ -11,20 +11,20 @@ mod recording;
 mod replicas;
 
 use super::World;
-use crate::activations::EndedActivations;
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::fault::Fault;
-use crate::hint::cold_path;
-use crate::id::{NodeId, OpId, UpdateId};
-use crate::ledger::Observer;
-use crate::link::{DropCause, LinkClass};
-use crate::queue::Key;
-use crate::reply::ReplyBody;
-use crate::retries::RetryCause;
-use crate::schedule::Schedule;
-use crate::time::{Nanos, Time};
-use crate::trace::{MessageHeader, MessageKey};
+use crate::base::activations::EndedActivations;
+use crate::base::chain::Chain;
+use crate::base::hint::cold_path;
+use crate::base::id::{NodeId, OpId, UpdateId};
+use crate::base::link::{DropCause, LinkClass};
+use crate::base::queue::Key;
+use crate::base::time::{Nanos, Time};
+use crate::config::fault::Fault;
+use crate::measure::ledger::Observer;
+use crate::measure::retries::RetryCause;
+use crate::protocol::actor::Actor;
+use crate::protocol::reply::ReplyBody;
+use crate::record::trace::{MessageHeader, MessageKey};
+use crate::world::schedule::Schedule;
 
 /// Something that has just happened. A link class is `None` between a client and a replica without a network between them.
 pub(super) enum WorldEvent<'a, A: Actor> {
@@ -144,7 +144,7 @@ pub(super) enum ReplicaReport {
 }
 
 impl ReplicaReport {
-    fn add_to(self, log: &mut crate::deliveries::Deliveries, node: NodeId) {
+    fn add_to(self, log: &mut crate::measure::deliveries::Deliveries, node: NodeId) {
         match self {
             ReplicaReport::Accepted(operation, update) => {
                 log.add_update(operation, update);

@@ -1,19 +1,19 @@
 //! Writes events to the trace, the event log and the wait graph of a traced run.
 
 use super::{Content, ReplicaReport, Sent, StatusChange, WorldEvent};
-use crate::activations::EndedActivations;
-use crate::actor::{Actor, TimerRole};
-use crate::event_log::{LogEntry, MessageBody};
-use crate::id::{NodeId, UpdateId};
-use crate::ledger::Observer;
-use crate::link::LinkClass;
-use crate::message::Message;
-use crate::schedule::Schedule;
-use crate::state_summary::StateSummary;
-use crate::timers::Timer;
-use crate::trace::{MessageContent, MessageHeader, TraceEventKind};
+use crate::base::activations::EndedActivations;
+use crate::base::id::{NodeId, UpdateId};
+use crate::base::link::LinkClass;
+use crate::base::message::Message;
+use crate::base::timers::Timer;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::{Actor, TimerRole};
+use crate::protocol::state_summary::StateSummary;
+use crate::record::event_log::{LogEntry, MessageBody};
+use crate::record::trace::{MessageContent, MessageHeader, TraceEventKind};
 use crate::world::World;
 use crate::world::deliver::continuation_number;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]

@@ -1,13 +1,13 @@
 //! Passes the reports of replicas to the tracker of [convergence](crate::convergence).
 
 use super::{ReplicaReport, StatusChange, WorldEvent};
-use crate::actor::Actor;
-use crate::id::{NodeId, OpId, UpdateId};
-use crate::ledger::Observer;
-use crate::monitor::UNIQUE_UPDATES;
-use crate::schedule::Schedule;
-use crate::violation::PropertyViolation;
+use crate::base::id::{NodeId, OpId, UpdateId};
+use crate::base::violation::PropertyViolation;
+use crate::measure::ledger::Observer;
+use crate::protocol::actor::Actor;
+use crate::protocol::monitor::UNIQUE_UPDATES;
 use crate::world::World;
+use crate::world::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cfg_attr(not(unoptimised), inline(always))]

@@ -1,0 +1,32 @@
+//! Time, identifiers, randomness, the event queue, messages and their encoding. Nothing here knows a setup or an actor.
+
+pub mod abridge;
+pub(crate) mod activations;
+pub(crate) mod chain;
+pub(crate) mod closed_form;
+pub mod collections;
+pub mod datum;
+pub(crate) mod erased_values;
+pub mod fact;
+pub mod fact_fields;
+pub(crate) mod falsify;
+pub mod groups;
+pub(crate) mod hint;
+pub mod histogram;
+pub mod id;
+pub mod latency;
+pub mod link;
+pub mod message;
+pub mod meter;
+pub mod operation_status;
+pub mod queue;
+pub mod random;
+pub(crate) mod roles;
+pub(crate) mod route;
+pub(crate) mod service;
+pub mod signature;
+pub mod spread;
+pub mod time;
+pub mod timers;
+pub(crate) mod violation;
+pub mod wire;

@@ -1,0 +1,5 @@
+//! What a traced run records.
+
+pub mod event_log;
+pub mod trace;
+pub mod waits;
