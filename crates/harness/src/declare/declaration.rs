@@ -1,0 +1,338 @@
+//! The [`Declaration`] trait, which describes a protocol to the registry, to scenarios and to reports.
+
+use crate::declare::observed::MetricList;
+use crate::declare::registry::Protocol;
+use crate::declare::run;
+use crate::declare::run::{CONVERGES, DIGESTS_MATCH_STATES};
+use crate::jobs::check_info::CheckInfo;
+use crate::jobs::job::{ClientOperation, Job, Report};
+use crate::jobs::laws::Laws;
+use crate::jobs::metric_info::{MetricInfo, ObservedMetrics};
+use crate::jobs::mistakes::Variant;
+use crate::jobs::options::{Field, OptionError, OptionRules, Options};
+use crate::judging::history::HistoryAdapter;
+use crate::judging::judge::{CasesOfChecks, SESSION_GUARANTEES};
+use crate::judging::objects::Object;
+use crate::judging::parts::PartTable;
+use crate::judging::run_view::RunView;
+use quorate_check::checks::CHECKS;
+use quorate_check::history::Model;
+use quorate_engine::nemesis::FaultModel;
+use quorate_engine::setup::Setup;
+use quorate_engine::{Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind};
+
+/// The options type of a declared protocol.
+pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
+pub(crate) type RequestOf<D> = <<D as Declaration>::Actor as Actor>::Request;
+
+/// The static description of a protocol. [`Protocol::of`] turns a declaration into a registry entry.
+pub trait Declaration: 'static {
+    /// The state machine of each node.
+    type Actor: Actor<Options: Options>;
+    /// The object that the protocol offers to clients, such as a register. The object defines the requests, their representation
+    /// in a history, and the default checks.
+    type Object: Object<Request = <Self::Actor as Actor>::Request, Response = <Self::Actor as Actor>::Response>;
+
+    /// The name in scenario files: `[protocol.NAME]`.
+    const NAME: &'static str;
+    /// A one-line description.
+    const SUMMARY: &'static str;
+    /// The papers that define the protocol.
+    const SOURCE: &'static str = "";
+    /// The family under which the protocol is listed. The default, `own`, is for user-defined protocols.
+    const FAMILY: &'static str = "own";
+    /// The checks that the history of every run must pass. `quorate history check --list` shows the valid names.
+    const GUARANTEES: &'static [&'static str] = <Self::Object as Object>::GUARANTEES;
+    /// Whether all replicas must end in the same state, and that state must contain every acknowledged update.
+    const CONVERGES: bool = false;
+    /// Whether the protocol sends nothing but heartbeats while it has no work. `cost.messages` then also counts what it sends
+    /// after an operation seems finished, such as the repeat of a lost decision. Otherwise that is idle traffic.
+    const IS_QUIESCENT: bool = false;
+    /// The nodes that a leader must reach in order to serve. Declare it if a fact announces a leader.
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::Unknown;
+    /// Whether a timer interrupts every update, as when a client holds a lock for a time. No chain of messages then leads from the
+    /// request to the response, so `op.delays` has no value.
+    const UPDATES_WAIT_FOR_TIMER: bool = false;
+    /// The protocol-specific checks: the monitor's properties and any checks that [`Declaration::report`] adds.
+    const CHECKS: &'static [CheckInfo] = &[];
+    /// What each check judges, so that a check without any such case does not count as held. A check with several entries judges
+    /// them all. Without an entry, a check of the history judges the operations that succeeded, a monitor judges all facts, and a
+    /// check that [`Declaration::report`] adds may state its own count with `Finding::with_cases`.
+    const CASES: &'static [CasesOfChecks] = &[];
+    /// The checks whose result depends on when things happen, and not only on their order: those of leases, deadlines, ages and
+    /// clocks. An exhaustive search tries orders, so it lists these checks as not covered.
+    const TIMED_CHECKS: &'static [&'static str] = &[];
+    /// The metric that counts what the live nodes have not decided when a run ends. A search with lasting crashes looks for states
+    /// in which it stays above 0.
+    const UNDECIDED_METRIC: Option<&'static str> = None;
+    /// The protocol's own metrics, which [`Declaration::report`] adds.
+    const METRICS: &'static [MetricInfo] = &[];
+    /// The tables in which reports compare the protocol's parts, such as its shards. [`Report::add_part`] adds a row.
+    const PARTS: &'static [PartTable] = &[];
+    /// The quantities that handlers pass to `Context::observe`: the `METRICS` of each enum that derives `Metric`. List those of
+    /// embedded actors too, if reports should have them.
+    const OBSERVED: &'static [&'static [ObservedMetrics]] = &[];
+    /// The marks that handlers pass to `Context::reached`. A swarm reports those that no run reached.
+    const MARKS: &'static [&'static str] = &[];
+    /// The roles of nodes. A scenario's `[roles]` must give each node one of them, and each role a node. Without that section,
+    /// the roles get one node each, in this order, and the last role gets the rest. If the list is empty, any roles are valid.
+    const ROLES: &'static [&'static str] = &[];
+    /// The options that a scenario can set.
+    const OPTIONS: &'static [Field] = OptionsOf::<Self>::FIELDS;
+    /// The planted mistakes: variants with a deliberate bug that a check must catch.
+    const VARIANTS: &'static [Variant] = OptionsOf::<Self>::VARIANTS;
+    /// The scenario files that run the protocol, relative to `scenarios/`.
+    const SCENARIOS: &'static [&'static str] = &[];
+    /// Tests the algebraic laws of the protocol's data type; see [`Protocol::laws`].
+    const LAWS: Option<fn(&str) -> Laws> = None;
+    /// Set this to a reason if exhaustive search cannot run the protocol, for example because the actor holds library state that
+    /// cannot be cloned.
+    const UNEXPLORABLE: Option<&'static str> = None;
+    /// The reason why a scenario cannot place the protocol's first leader. Set this to `None` if the actor honours
+    /// [`quorate_engine::Context::first_leader`]. That is the default in every family except `own`.
+    const FIRST_LEADER_REFUSAL: Option<&'static str> =
+        if const_str_eq(Self::FAMILY, "own") { Some("its declaration does not set FIRST_LEADER_REFUSAL to None") } else { None };
+
+    /// Builds the options of a run. Protocols that share an actor can override this to configure the actor differently.
+    ///
+    /// # Errors
+    /// If the options contradict each other.
+    fn options(job: &Job<'_>) -> Result<OptionsOf<Self>, OptionError> {
+        OptionsOf::<Self>::from_job(job)
+    }
+
+    /// States when the options apply. Override this to add the conditions that an options type cannot know, as when protocols share it.
+    fn declare_rules(rules: &mut OptionRules) {
+        OptionsOf::<Self>::declare_rules(rules);
+    }
+
+    /// Whether [`Declaration::CONVERGES`] applies with these options.
+    fn converges(_options: &OptionsOf<Self>) -> bool {
+        Self::CONVERGES
+    }
+
+    /// The faults under which the protocol keeps its guarantees with these options. The nemesis's preset injects no others.
+    fn fault_model(_options: &OptionsOf<Self>, _nodes: u32) -> FaultModel {
+        FaultModel::CRASH_RECOVERY
+    }
+
+    /// The facts and kinds of message to which a nemesis reacts only where it names them. They must be the last of their enums.
+    /// Listing a new one here lets each seed keep its faults.
+    const UNTARGETED_EVENTS: &'static [&'static str] = &[];
+
+    /// The facts and kinds of message to which the nemesis's preset reacts.
+    fn nemesis_events(options: &OptionsOf<Self>) -> (&'static [FactKind], &'static [MessageKind]) {
+        targeted_events(Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options), Self::UNTARGETED_EVENTS)
+    }
+
+    /// Whether the nemesis's preset aims at disks.
+    fn writes_records(_options: &OptionsOf<Self>) -> bool {
+        size_of::<<Self::Actor as Actor>::Record>() > 0
+    }
+
+    /// Whether the actors use [`quorate_engine::Context::recorded_service_time`]. Otherwise, only hosts use the service times of a
+    /// recorded workload.
+    const USES_RECORDED_SERVICE_TIMES: bool = false;
+
+    /// Overrides [`Declaration::LEADER_QUORUM`] if that depends on the options.
+    fn leader_quorum(_options: &OptionsOf<Self>, _run: &Setup) -> LeaderQuorum {
+        Self::LEADER_QUORUM
+    }
+
+    /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark
+    /// them with `#[wire(value)]`.
+    fn counts_values(_options: &OptionsOf<Self>) -> bool {
+        false
+    }
+
+    /// Converts a scenario's operation into a request. `number` is unique within the run.
+    ///
+    /// # Errors
+    /// If the object has no such operation.
+    fn request(_options: &OptionsOf<Self>, number: u64, operation: &ClientOperation) -> Result<RequestOf<Self>, String> {
+        Self::Object::request(number, operation)
+    }
+
+    /// Whether a check needs to have seen how the nodes reached their states. It is not judged in a scenario with `[initial]`.
+    /// `converges` and `verified` always are. By default, every other check needs the past.
+    fn needs_past(_check: &str) -> bool {
+        true
+    }
+
+    /// Returns the adapter that translates requests and responses into a history.
+    fn history(_options: &OptionsOf<Self>) -> HistoryAdapter<Self::Actor> {
+        HistoryAdapter::of::<Self::Object>()
+    }
+
+    /// The words with which traces show the requests of a run, one text for each. By default, a trace shows a request as its call in
+    /// the history, or else by its fields.
+    fn describe_requests(_requests: &[&RequestOf<Self>]) -> Option<Vec<String>> {
+        None
+    }
+
+    /// Adds protocol-specific checks, metrics and evidence to the report of a run.
+    fn report(_run: &RunView<'_, Self::Actor>, _report: &mut Report) {}
+}
+
+/// The facts and kinds of message before the first of the `untargeted` ones.
+pub fn targeted_events<'k>(
+    facts: &'k [FactKind],
+    messages: &'k [MessageKind],
+    untargeted: &[&str],
+) -> (&'k [FactKind], &'k [MessageKind]) {
+    let fact_count = facts.iter().take_while(|fact| !untargeted.contains(&fact.name)).count();
+    let message_count = messages.iter().take_while(|kind| !untargeted.contains(&kind.name)).count();
+    (&facts[..fact_count], &messages[..message_count])
+}
+
+impl Protocol {
+    /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
+    /// runs.
+    pub const fn of<D: Declaration>() -> Protocol {
+        Protocol { run: &run::run::<D>, trace: &run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
+    }
+
+    /// Like [`Protocol::of`], but the protocol runs on the shared, type-erased engine ([`quorate_engine::erased`]). The results
+    /// are the same. The protocol compiles several times faster, and each message takes a little longer.
+    pub const fn on_shared_engine<D: Declaration>() -> Protocol {
+        Protocol {
+            name: D::NAME,
+            family: D::FAMILY,
+            summary: D::SUMMARY,
+            source: D::SOURCE,
+            options: D::OPTIONS,
+            variants: D::VARIANTS,
+            checks: CheckList::<D>::ALL,
+            action_checks: CheckList::<D>::ACTIONS,
+            cost_checks: CheckList::<D>::COSTS.split_at(D::Actor::COST_CHECKS.checks().len()).0,
+            order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::jobs::delivery_order::CHECKS } else { &[] },
+            read_checks: CheckList::<D>::READS,
+            cases: D::CASES,
+            timed_checks: D::TIMED_CHECKS,
+            kinds: <<D::Actor as Actor>::Message as Message>::KINDS,
+            records: run::has_disk::<D>(),
+            facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
+            untargeted_events: D::UNTARGETED_EVENTS,
+            state: D::Actor::STATE,
+            metrics: MetricList::<D>::ALL,
+            parts: D::PARTS,
+            undecided_metric: D::UNDECIDED_METRIC,
+            scenarios: D::SCENARIOS,
+            is_quiescent: D::IS_QUIESCENT,
+            updates_wait_for_timer: D::UPDATES_WAIT_FOR_TIMER,
+            uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
+            first_leader_refusal: D::FIRST_LEADER_REFUSAL,
+            is_set: D::Object::KEYS_ARE_ELEMENTS,
+            declare_rules: D::declare_rules,
+            counts_values: run::counts_values::<D>,
+            validate: Some(run::validate::<D>),
+            run: &run::run_erased::<D>,
+            explore: &run::explore::<D>,
+            replay: &run::replay::<D>,
+            trace: &run::trace_erased::<D>,
+            laws: D::LAWS,
+            ..Protocol::EMPTY
+        }
+    }
+
+    /// [`Protocol::of`] in an optimised build. Any other build is slow either way, and takes the shared engine.
+    pub const fn fast<D: Declaration>() -> Protocol {
+        if quorate_engine::IS_OPTIMISED { Protocol::of::<D>() } else { Protocol::on_shared_engine::<D>() }
+    }
+}
+
+/// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, its checks of actions, then its
+/// history checks.
+struct CheckList<D>(D);
+
+impl<D: Declaration> CheckList<D> {
+    const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, DIGESTS_MATCH_STATES] } else { &[] };
+    const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::Actor::ACTION_CHECKS.len() + D::GUARANTEES.len();
+    const ALL: &'static [CheckInfo] = Self::PADDED.split_at(Self::COUNT).0;
+    const ACTIONS: &'static [CheckInfo] =
+        Self::ALL.split_at(Self::CONVERGENCE.len() + D::CHECKS.len()).1.split_at(D::Actor::ACTION_CHECKS.len()).0;
+    /// Empty if every run judges that check anyway.
+    const READS: &'static [CheckInfo] = match D::Object::MODEL {
+        Model::Broadcast if !lists(Self::ALL, FINAL_READS_ARE_COMPLETE) => &[FINAL_READS_ARE_COMPLETE],
+        Model::Register | Model::MultiRegister | Model::NoHistory if !lists(Self::ALL, SESSION_GUARANTEES) => {
+            &[SESSION_GUARANTEES]
+        }
+        _ => &[],
+    };
+    /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
+    const PADDED: &'static [CheckInfo; CHECKS_MAX] = &{
+        let mut joined = [CheckInfo::new("", ""); CHECKS_MAX];
+        let mut index = 0;
+        while index < Self::COUNT {
+            let first_action_check = Self::CONVERGENCE.len() + D::CHECKS.len();
+            let first_guarantee = first_action_check + D::Actor::ACTION_CHECKS.len();
+            joined[index] = if index < Self::CONVERGENCE.len() {
+                Self::CONVERGENCE[index]
+            } else if index < first_action_check {
+                D::CHECKS[index - Self::CONVERGENCE.len()]
+            } else if index < first_guarantee {
+                let check = &D::Actor::ACTION_CHECKS[index - first_action_check];
+                CheckInfo::new(check.name(), check.summary())
+            } else {
+                history_check_info(D::GUARANTEES[index - first_guarantee], D::Object::MODEL)
+            };
+            index += 1;
+        }
+        joined
+    };
+    /// The checks of cost, padded in the same way.
+    const COSTS: &'static [CheckInfo; COST_CHECKS_MAX] = &{
+        let (declared, mut padded) = (D::Actor::COST_CHECKS.checks(), [CheckInfo::new("", ""); COST_CHECKS_MAX]);
+        let mut index = 0;
+        while index < declared.len() {
+            padded[index] = CheckInfo::new(declared[index].0.name(), declared[index].1);
+            index += 1;
+        }
+        padded
+    };
+}
+
+const FINAL_READS_ARE_COMPLETE: CheckInfo =
+    CheckInfo::new("nothing-lost", "the final reads contain all elements that were added, and no others");
+
+const fn lists(checks: &[CheckInfo], wanted: CheckInfo) -> bool {
+    let mut index = 0;
+    while index < checks.len() && !const_str_eq(checks[index].name, wanted.name) {
+        index += 1;
+    }
+    index < checks.len()
+}
+
+const CHECKS_MAX: usize = 40;
+const COST_CHECKS_MAX: usize = 8;
+
+/// Looks up the name and summary of a history check.
+///
+/// # Panics
+/// At compile time, if there is no such check, or if it does not apply to the object.
+const fn history_check_info(name: &str, model: Model) -> CheckInfo {
+    let mut index = 0;
+    while index < CHECKS.len() {
+        let check = &CHECKS[index];
+        if const_str_eq(check.name, name) {
+            let mut model_index = 0;
+            while model_index < check.models.len() && check.models[model_index] as u8 != model as u8 {
+                model_index += 1;
+            }
+            assert!(model_index < check.models.len(), "a check in GUARANTEES does not apply to the protocol's object");
+            return CheckInfo { name: check.name, summary: check.summary };
+        }
+        index += 1;
+    }
+    panic!("GUARANTEES names an unknown check; see `quorate history check --list`")
+}
+
+/// Compares strings in a const context, where `==` is not available.
+const fn const_str_eq(left: &str, right: &str) -> bool {
+    let (left, right) = (left.as_bytes(), right.as_bytes());
+    let mut index = 0;
+    while index < left.len() && index < right.len() && left[index] == right[index] {
+        index += 1;
+    }
+    index == left.len() && index == right.len()
+}

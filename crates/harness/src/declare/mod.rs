@@ -1,0 +1,14 @@
+//! How a protocol declares itself, how it is run, and the registry of protocols.
+
+pub mod declaration;
+pub(crate) mod family;
+pub mod fingerprint;
+pub(crate) mod given_values;
+pub mod initial;
+pub mod observed;
+pub(crate) mod protocol;
+pub(crate) mod protocol_ref;
+pub mod registry;
+pub(crate) mod roles;
+pub mod run;
+pub mod settings;

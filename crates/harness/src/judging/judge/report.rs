@@ -1,0 +1,152 @@
+//! How a protocol adds its findings to a report.
+
+use super::{IntoFinding, finding_of, verdict_of};
+use crate::jobs::check_info::CheckInfo;
+use crate::jobs::job::{Check, Report};
+use quorate_engine::finding::{Finding, Status};
+use quorate_engine::outcome::Outcome;
+use quorate_engine::time::{Nanos, Time, format_duration};
+use quorate_engine::{ClosedForm, PropertyViolation, Violation};
+
+/// A check, or its name.
+pub trait CheckName: Copy {
+    /// The name in reports.
+    fn check_name(self) -> &'static str;
+}
+
+impl CheckName for &'static str {
+    fn check_name(self) -> &'static str {
+        self
+    }
+}
+
+impl CheckName for CheckInfo {
+    fn check_name(self) -> &'static str {
+        self.name
+    }
+}
+
+impl Report {
+    /// Adds the result of a check, or replaces it.
+    pub fn judge(&mut self, check: impl CheckName, result: impl IntoFinding) {
+        let mut finding = result.into_finding();
+        finding.check = check.check_name();
+        self.store(finding);
+    }
+
+    /// States how many messages the work of this run should have taken.
+    pub fn set_closed_form(&mut self, closed_form: ClosedForm) {
+        self.outcome.closed_form = Some(closed_form);
+    }
+
+    /// Adds the results of several checks.
+    pub fn judge_all(&mut self, results: impl IntoIterator<Item = (impl CheckName, impl IntoFinding)>) {
+        results.into_iter().for_each(|(check, result)| self.judge(check, result));
+    }
+
+    /// Like [`Report::judge_all`], for new checks that reports list before all others.
+    pub fn judge_first<const COUNT: usize>(&mut self, results: [(impl CheckName, impl IntoFinding); COUNT]) {
+        self.judge_all(results);
+        self.checks.rotate_right(COUNT);
+    }
+
+    /// The result of a check, if the report has it.
+    pub fn finding(&self, check: impl CheckName) -> Option<Finding> {
+        self.checks.iter().find(|listed| listed.name == check.check_name()).map(|check| finding_of(check, &self.outcome))
+    }
+
+    /// Changes the result of a check, if the report has it.
+    pub fn revise(&mut self, check: impl CheckName, revise: impl FnOnce(Finding) -> Finding) {
+        if let Some(finding) = self.finding(check) {
+            self.judge(check, revise(finding));
+        }
+    }
+
+    /// If the run broke an assumption of the protocol, the violations of these checks are not promised. They then fail only a run
+    /// that expects them.
+    pub fn excuse(&mut self, checks: &[impl CheckName], broken_assumption: Option<impl ToString>) {
+        let Some(reason) = broken_assumption.map(|reason| reason.to_string()) else { return };
+        checks.iter().for_each(|check| self.revise(*check, |finding| finding.unless(Some(&reason))));
+    }
+
+    /// Like [`Report::excuse`], for all checks so far.
+    pub fn excuse_all(&mut self, broken_assumption: Option<impl ToString>) {
+        self.excuse(&self.checks.iter().map(|check| check.name).collect::<Vec<_>>(), broken_assumption);
+    }
+
+    /// Changes every finding, and stores them in the order of the checks.
+    pub fn revise_all(&mut self, mut revise: impl FnMut(Finding, &Outcome) -> Finding) {
+        let mut findings = Vec::with_capacity(self.checks.len());
+        for check in &mut self.checks {
+            let before = finding_of(check, &self.outcome);
+            let status = before.status;
+            let mut finding = revise(before, &self.outcome);
+            finding.check = check.name;
+            // A check that the protocol has pushed itself keeps its words.
+            if finding.status != status || finding.is_stated {
+                check.verdict = verdict_of(&finding);
+            }
+            findings.push(finding);
+        }
+        self.outcome.findings = findings;
+    }
+
+    fn store(&mut self, mut finding: Finding) {
+        finding.is_stated = true;
+        let check = Check::from(&finding);
+        match self.checks.iter_mut().find(|listed| listed.name == check.name) {
+            Some(listed) => *listed = check,
+            None => self.checks.push(check),
+        }
+        let findings = &mut self.outcome.findings;
+        findings.retain(|other| other.check != finding.check);
+        findings.push(finding);
+    }
+}
+
+/// The finding on something that must happen within `allowed` ns after `since`. `evidence` says what has not happened when the run `ended`.
+pub fn overdue(evidence: impl Into<String>, since: Time, allowed: Nanos, ended: Time) -> Finding {
+    let mut finding = Finding::stalled(evidence).at(since);
+    if ended.since(since) > allowed {
+        return finding;
+    }
+    finding.has_time_left = true;
+    let [allowed, since, needed] = [allowed, since.0, allowed.saturating_add(since.0)].map(format_duration);
+    finding
+        .because(Status::TooShort, format!("the protocol may take {allowed} from {since} on; raise the duration above {needed}"))
+}
+
+/// The first of the reasons that applies.
+pub fn first_reason<'a>(reasons: &[(bool, &'a str)]) -> Option<&'a str> {
+    reasons.iter().find_map(|(applies, reason)| applies.then_some(*reason))
+}
+
+/// For a monitor: a violation of `check` unless the property holds.
+///
+/// # Errors
+/// If the property does not hold.
+pub fn require(holds: bool, check: impl CheckName, evidence: impl FnOnce() -> String) -> Result<(), PropertyViolation> {
+    if holds { Ok(()) } else { Err(PropertyViolation { property: check.check_name(), evidence: evidence() }) }
+}
+
+/// The reason why a protocol that relies on its disks promises nothing in this run, if there is one.
+pub fn lost_disk(outcome: &Outcome) -> Option<&'static str> {
+    outcome.has_lost_disk().then_some("a disk lost durable records")
+}
+
+/// The reason why a protocol that trusts its nodes promises nothing in this run, if there is one.
+pub fn byzantine_node(outcome: &Outcome) -> Option<&'static str> {
+    (!outcome.faulty.is_empty()).then_some("a node was byzantine")
+}
+
+/// The finding of a monitor or a check of actions on one property, with the first violation as evidence.
+pub fn monitored(property: &'static str, outcome: &Outcome) -> Finding {
+    let mut violations = outcome.violations.iter().filter(|violation| violation.broken.property == property);
+    let Some(Violation { at, node, broken }) = violations.next() else { return Finding::default() };
+    let suffix = match violations.count() {
+        0 => String::new(),
+        count if outcome.violations.len() >= quorate_engine::outcome::VIOLATIONS_KEPT_MAX => format!(" (at least {count} more)"),
+        count => format!(" ({count} more)"),
+    };
+    Finding::violated(format!("at {at} on {node}: {}{suffix}", broken.evidence)).at(*at).on(*node)
+}

@@ -1,0 +1,127 @@
+//! Values that know what they leave out, and the set in which a function with `#[metrics]` returns them.
+
+use super::{Measurements, MetricValue, add_measurement};
+use crate::jobs::job::Report;
+use quorate_engine::omissions::Omission;
+use quorate_engine::outcome::Outcome;
+
+/// No rule of this module adds more to one value.
+const OMISSIONS_MAX: usize = 3;
+
+/// The value of a metric, with what it leaves out. It comes from [`Waits`](super::Waits) or [`Units`](super::Units).
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Measured {
+    value: Option<f64>,
+    omissions: [Option<Omission>; OMISSIONS_MAX],
+}
+
+impl Measured {
+    /// The number alone; `None` if there was nothing to measure.
+    pub fn value(self) -> Option<f64> {
+        self.value
+    }
+
+    /// Converts the number, and keeps what it leaves out.
+    #[must_use]
+    pub fn map(self, convert: impl FnOnce(f64) -> f64) -> Measured {
+        Measured { value: self.value.map(convert), ..self }
+    }
+
+    pub(crate) fn and(mut self, omission: Option<Omission>) -> Measured {
+        let free = self.omissions.iter_mut().find(|slot| slot.is_none());
+        *free.expect("a value has room for its omissions") = omission;
+        self
+    }
+}
+
+/// A value with an omission, if there is one.
+pub fn omitting(value: impl MetricValue, omission: Option<Omission>) -> Measured {
+    Measured { value: value.into_value(), omissions: [None; OMISSIONS_MAX] }.and(omission)
+}
+
+pub fn omissions_of(measured: Measured) -> impl Iterator<Item = Omission> {
+    measured.omissions.into_iter().flatten()
+}
+
+/// Like [`Measurements`], but it also takes [`Measured`] values. Pass it to [`Report::add_metrics`].
+#[derive(Clone, Default, Debug)]
+pub struct MetricSet {
+    /// The names and numbers.
+    pub values: Measurements,
+    omissions: Vec<(&'static str, Omission)>,
+}
+
+impl Report {
+    /// Adds metrics, and what they leave out.
+    pub fn add_metrics(&mut self, metrics: MetricSet) {
+        self.metrics.extend(metrics.values);
+        self.outcome.omissions.extend(metrics.omissions);
+    }
+}
+
+/// Says what a metric leaves out that the protocol does not compute itself.
+pub fn note_omission(report: &mut Report, metric: &'static str, omissions: impl IntoIterator<Item = Omission>) {
+    report.outcome.omissions.extend(omissions.into_iter().map(|omission| (metric, omission)));
+}
+
+/// The value of `fact_count!`.
+pub fn count_facts(outcome: &Outcome, kind: &str) -> u64 {
+    let counted = outcome.fact_counts.iter().find(|(name, _)| *name == kind);
+    counted.unwrap_or_else(|| panic!("fact_count! names {kind:?}, which is no kind of fact of the protocol")).1
+}
+
+/// The result of a function with `#[metrics]`, which can take values of the type `V`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot hold a metric of the type `{V}`",
+    note = "a value is a number, a flag or an `Option` of one; for that of `Waits` or `Units`, the function must return `MetricSet`"
+)]
+pub trait TakesValue<V> {
+    fn take_value(&mut self, name: &'static str, value: V);
+}
+
+impl<V: MetricValue> TakesValue<V> for Measurements {
+    fn take_value(&mut self, name: &'static str, value: V) {
+        add_measurement(self, name, value);
+    }
+}
+
+impl<V: MetricValue> TakesValue<V> for MetricSet {
+    fn take_value(&mut self, name: &'static str, value: V) {
+        add_measurement(&mut self.values, name, value);
+    }
+}
+
+impl TakesValue<Measured> for MetricSet {
+    fn take_value(&mut self, name: &'static str, measured: Measured) {
+        add_measurement(&mut self.values, name, measured.value);
+        self.omissions.extend(omissions_of(measured).map(|omission| (name, omission)));
+    }
+}
+
+/// Like [`TakesValue`], for the result of another such function.
+pub trait TakesGroup<G> {
+    fn take_group(&mut self, group: G);
+}
+
+impl<G> TakesGroup<G> for Measurements
+where
+    G: IntoIterator,
+    Measurements: Extend<G::Item>,
+{
+    fn take_group(&mut self, group: G) {
+        self.extend(group);
+    }
+}
+
+impl TakesGroup<Measurements> for MetricSet {
+    fn take_group(&mut self, group: Measurements) {
+        self.values.extend(group);
+    }
+}
+
+impl TakesGroup<MetricSet> for MetricSet {
+    fn take_group(&mut self, group: MetricSet) {
+        self.values.extend(group.values);
+        self.omissions.extend(group.omissions);
+    }
+}
