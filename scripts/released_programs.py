@@ -17,7 +17,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
-PRELUDE = "crates/harness/src/prelude.rs"
+HARNESS = "crates/harness/src"
 ENGINE = "crates/engine/src"
 MANUAL_MANIFEST = """[package]
 name = "manual"
@@ -29,7 +29,7 @@ quorate = { package = "quorate-sdk", %SDK% }
 
 
 def extract(commit: str, folder: Path) -> None:
-    paths = ["README.md", "docs", "examples", "crates/sdk/template/crates", PRELUDE, ENGINE]
+    paths = ["README.md", "docs", "examples", "crates/sdk/template/crates", HARNESS, ENGINE]
     archive = subprocess.check_output(["git", "archive", commit, *paths], cwd=ROOT)
     folder.mkdir(parents=True)
     subprocess.run(["tar", "-x", "-f", "-"], input=archive, cwd=folder, check=True)
@@ -48,7 +48,9 @@ def read_all(files: Iterable[Path]) -> str:
 
 
 def prelude_names(folder: Path) -> list[str]:
-    exports = re.sub(r"//.*|#\[doc\(hidden\)\]\n.*", "", read_all([folder / PRELUDE]))
+    # The file's folder differs between releases.
+    (prelude,) = (folder / HARNESS).rglob("prelude.rs")
+    exports = re.sub(r"//.*|#\[doc\(hidden\)\]\n.*", "", read_all([prelude]))
     return sorted(set(re.findall(r"(\w+)\s*[,;}]", exports)) - {"self"})
 
 

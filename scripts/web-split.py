@@ -45,7 +45,7 @@ RARE_FUNCTIONS = [
     r"^_RINv\w{0,40}quorate_scenario4text5cells6source10read_sheet",
     # Steering, bills, and lies about fields.
     r"quorate_lab_core\d+steering5steer",
-    r"^_RNvM\w{0,40}quorate_engine\d+(waits8recorder|falsify4liar)",
+    r"^_RNvM\w{0,40}quorate_engine\d+(record5waits8recorder|base7falsify4liar)",
     r"quorate_playground\d+changes7changes",
     # Monitoring, the pictures of programs, and the last resorts of the solver for isolation.
     r"quorate_scenario\d+monitoring.*(SignalParser4term|Signal\d+values_in_ns)",
@@ -68,10 +68,10 @@ RARE_FUNCTIONS = [
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
     # Recorded runs.
-    r"^_RNvM\w{0,40}quorate_engine6script\w*12ActiveScript12resolve_(fate|draw)$",
+    r"^_RNvM\w{0,40}quorate_engine6config6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
 # A protocol with its own compiled engine calls these only to judge costs. For the other protocols, the registry's closures call them.
-SHARED_ENGINE_FUNCTIONS = r"^_RINv\w{0,40}quorate_harness3run(10run|12trace)_erased"
+SHARED_ENGINE_FUNCTIONS = r"^_RINv\w{0,40}quorate_harness7declare3run(10run|12trace)_erased"
 MAIN_LOOP_FUNCTIONS = r"^_RNvM\w{0,40}quorate_engine7drivers8simulate\w*15process_entries"
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
 # badly and cost a request each.

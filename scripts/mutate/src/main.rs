@@ -2,7 +2,7 @@
 //! each. `scripts/mutants` makes the copy, builds it and judges each mutant.
 //!
 //! usage: mutate FOLDER [--without N,N…] FILE…
-//! Files are those of crates in FOLDER, such as `harness/src/journal.rs`. Each of these crates gets a module `mutant`.
+//! Files are those of crates in FOLDER, such as `harness/src/blocks/journal.rs`. Each of these crates gets a module `mutant`.
 
 mod rewrite;
 mod sites;

@@ -6,8 +6,8 @@ use crate::base::datum::Datum;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// An event that an actor announces about itself with [`Context::fact`], such as "elected in term 4". If the fact's kind has a
-/// name, a scenario can use it to trigger a fault or to select the fault's target.
+/// An event that an actor announces about itself with [`crate::Context::fact`], such as "elected in term 4". If the fact's kind
+/// has a name, a scenario can use it to trigger a fault or to select the fault's target.
 pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     /// The kinds of fact that scenarios can refer to by name.
     const KINDS: &'static [FactKind] = &[];

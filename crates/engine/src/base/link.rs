@@ -50,7 +50,7 @@ pub enum DropCause {
 }
 
 impl DropCause {
-    /// All causes, in the order of [`MessageCounts::dropped`].
+    /// All causes, in the order of [`crate::ledger::MessageCounts::dropped`].
     pub const ALL: [DropCause; 7] = {
         use DropCause::*;
         [Partition, Loss, Down, NoRoute, Queue, Inbox, Corrupt]

@@ -73,7 +73,7 @@ pub enum MessagePurpose {
     /// Shows only that the sender is alive.
     Heartbeat,
     /// Repeats a message that may have been lost, asks for a repeat, or answers one. A message of any kind can have this role; see
-    /// [`Context::repeating`].
+    /// [`crate::Context::repeating`].
     Retry,
     /// Brings a node up to date.
     Recovery,

@@ -9,7 +9,8 @@ use std::fmt::Debug;
 /// A property that was violated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PropertyViolation {
-    /// One of [`Monitor::PROPERTIES`], [`UNIQUE_UPDATES`], or the name of a [check of actions](crate::actions).
+    /// One of [`crate::Monitor::PROPERTIES`], [`crate::monitor::UNIQUE_UPDATES`], or the name of a [check of
+    /// actions](crate::actions).
     pub property: &'static str,
     /// A human-readable account of the facts that prove the violation.
     pub evidence: String,

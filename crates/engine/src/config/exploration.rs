@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct Exploration {
-    /// The bounds that a scenario gives its search, for the caller of [`crate::drivers::explore::explore`] to pass on.
+    /// The bounds that a scenario gives its search, for the caller of [`crate::explore::explore`] to pass on.
     pub bounds: SearchBounds,
     /// The maximum number of timers that fire on a path, including the timeouts of clients. `u32::MAX` is no limit.
     pub timers: u32,

@@ -124,7 +124,7 @@ pub struct Settings {
     pub has_bold_lies: bool,
     /// Whether the protocol sends nothing but heartbeats without work. All its other messages then count towards the cost.
     pub is_quiescent: bool,
-    /// Lets a [`Storm`](crate::measure::storm::Storm) end the run. Messages that multiply, but are no copies of each other, may first fill
+    /// Lets a storm of messages end the run. Messages that multiply, but are no copies of each other, may first fill
     /// a queue of this length.
     pub storm_queue_max: Option<u64>,
     /// Lets a [`TimerStorm`](crate::timer_storm::TimerStorm) end the run.

@@ -7,8 +7,8 @@ use crate::measure::outcome::LeaderlessTime;
 use crate::protocol::actor::Actor;
 use crate::protocol::context::Context;
 
-/// From the handler's next fact on, a leader needs a majority of each of these sets, instead of its [`LeaderQuorum`]. It does not
-/// change the run.
+/// From the handler's next fact on, a leader needs a majority of each of these sets, instead of its [`crate::LeaderQuorum`]. It
+/// does not change the run.
 pub fn report_voters<A: Actor>(ctx: &mut Context<'_, A>, sets: Vec<NodeSet>) {
     ctx.observations.voters = Some(Voters(sets));
 }

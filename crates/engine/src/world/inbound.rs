@@ -1,4 +1,4 @@
-//! Leads messages through the [inbound queues](crate::devices::network::inbound). When such a message is due, the driver puts its entry
+//! Leads messages through the network's inbound queues. When such a message is due, the driver puts its entry
 //! back with a later time. Untimed drivers see only the final arrival.
 
 use super::World;

@@ -1,4 +1,4 @@
-//! Numbers of 32 bits that a node never uses twice, even without its disk. Prefer [`IdGenerator`](crate::base::unique::IdGenerator) if
+//! Numbers of 32 bits that a node never uses twice, even without its disk. Prefer [`IdGenerator`](crate::prelude::IdGenerator) if
 //! the messages have room for 64.
 
 use quorate_engine::counters::claim_unused;

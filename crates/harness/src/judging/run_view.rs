@@ -3,7 +3,8 @@
 use crate::jobs::job::{Job, ReportDetail};
 use quorate_engine::{Actor, NodeId};
 
-/// The view of a finished run from which a protocol writes its part of the report. The engine's outcome is in the [`Report`].
+/// The view of a finished run from which a protocol writes its part of the report. The engine's outcome is in the
+/// [`Report`](crate::job::Report).
 pub struct RunView<'a, A: Actor> {
     /// Nodes that were byzantine at any time, in ascending order.
     pub byzantine_nodes: &'a [NodeId],
@@ -23,8 +24,8 @@ pub struct RunView<'a, A: Actor> {
 }
 
 impl<A: Actor> RunView<'_, A> {
-    /// Builds the JSON for [`Report::evidence`] only if the job asks for it, because that is a significant part of the cost of a
-    /// short run.
+    /// Builds the JSON for [`Report::evidence`](crate::job::Report::evidence) only if the job asks for it, because that is a
+    /// significant part of the cost of a short run.
     pub fn details_if_requested(&self, evidence: impl FnOnce() -> serde_json::Value) -> serde_json::Value {
         if self.job.keep >= ReportDetail::Evidence { evidence() } else { serde_json::Value::Null }
     }

@@ -1,6 +1,6 @@
 //! Simulated signatures, without real cryptography. A [`Signed`] value has no public constructor, so only the signer's
-//! [`Context`] can create a genuine signature. A [`Forger`] holds the keys of the byzantine nodes; a signature that it invents
-//! for an honest node fails verification.
+//! [`crate::Context`] can create a genuine signature. A [`Forger`] holds the keys of the byzantine nodes; a signature that it
+//! invents for an honest node fails verification.
 //!
 //! A signature adds [`SignatureCosts::bytes`] to its message. Each node has one processor for signatures, and its messages and
 //! responses leave only when that processor has finished all earlier work.
@@ -18,7 +18,7 @@ pub(crate) use messages::{Addition, SeenMessages};
 pub use signed::{Certificate, Signed};
 pub(crate) use state::Signatures;
 
-/// The costs of a signature scheme. See [`Actor::signature_costs`].
+/// The costs of a signature scheme. See [`crate::Actor::signature_costs`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SignatureCosts {
     /// The size of a signature on the wire.

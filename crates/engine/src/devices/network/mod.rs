@@ -39,7 +39,7 @@ use queues::Queues;
 use sites::Sites;
 use std::sync::Arc;
 
-/// The lane used when a client's message travels between the home and another replica. [`crate::config::link_rules`] defines the other lanes.
+/// The lane used when a client's message travels between the home and another replica. `link_rules` defines the other lanes.
 const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
 const KIND_DELAY_LANE: u32 = 12;
 

@@ -3,7 +3,8 @@
 //! messages in flight, the armed timers, the clients' state, the remaining fault budget and the invariant monitor. Message counts
 //! and sequence numbers are not part of a state, and clocks are included only if the protocol reads them.
 //!
-//! An [`Exploration`] in the setup's settings adds further bounds, reductions, and the checks of whole runs.
+//! An [`Exploration`](crate::exploration::Exploration) in the setup's settings adds further bounds, reductions, and the checks of
+//! whole runs.
 
 pub mod moments;
 mod moves;

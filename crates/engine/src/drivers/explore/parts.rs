@@ -83,8 +83,8 @@ pub(super) struct Parts {
     parts: Vec<Part>,
     pub(super) fingerprints: Vec<u64>,
     ids: HashMap<u64, PartId>,
-    /// Whether the search has an [`crate::exploration::Exploration`]. Only then do the number of a node's restarts, the ids of updates and the
-    /// order of operations make states different.
+    /// Whether the search has an [`crate::exploration::Exploration`]. Only then do the number of a node's restarts, the ids of
+    /// updates and the order of operations make states different.
     is_detailed: bool,
     watcher: Option<WatcherRef>,
 }

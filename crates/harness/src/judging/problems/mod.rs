@@ -74,12 +74,12 @@ impl AsStep for Step {
 
 /// The checks and metrics of a problem.
 pub trait Problem: kind::Sealed {
-    /// For [`Declaration::CHECKS`].
+    /// For [`Declaration::CHECKS`](crate::declaration::Declaration::CHECKS).
     const CHECKS: &'static [CheckInfo] = ProblemKind::of::<Self>().checks();
-    /// For [`Declaration::METRICS`].
+    /// For [`Declaration::METRICS`](crate::declaration::Declaration::METRICS).
     const METRICS: &'static [MetricInfo] = ProblemKind::of::<Self>().metrics();
 
-    /// For [`Declaration::report`].
+    /// For [`Declaration::report`](crate::declaration::Declaration::report).
     fn report<A: Actor<Request = Request, Response = Response, Fact: AsStep, Monitor = Judge<Self>>>(
         run: &RunView<'_, A>,
         report: &mut Report,
