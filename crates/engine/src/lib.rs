@@ -10,28 +10,30 @@
 //!
 //! This crate is a part of quorate, and promises nothing: any name may change. `quorate-test` lists the interface for users.
 
-// Layer: base
+// Imports point down, and name the layer: `crate::base::…`. scripts/check-layers tests that.
+
+// Layer: time, randomness, messages and their encoding
 mod base;
 
-// Layer: config
+// Layer: the setup of a run
 mod config;
 
-// Layer: devices
+// Layer: clocks, disks and the network
 mod devices;
 
-// Layer: protocol
+// Layer: actors and their context
 mod protocol;
 
-// Layer: measure
+// Layer: measures and the outcome
 mod measure;
 
-// Layer: record
+// Layer: traces
 mod record;
 
-// Layer: world
+// Layer: what each event does
 mod world;
 
-// Layer: drivers
+// Layer: which event happens next
 mod drivers;
 
 // The modules that other crates use.
