@@ -2,9 +2,9 @@
 //! every model of consistency, so silence must not count as a pass.
 
 use super::probe::{FAULT_MS, Probe, scaled};
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::workload::Access;
-use quorate_harness::registry::ClientOperation;
+use quorate_harness::job::ClientOperation;
 use quorate_run::run::RunReport;
 
 /// The metric that is 1 if the history of a run is evidence, and 0 otherwise.
