@@ -4,10 +4,16 @@ This node declares itself the leader of the next term when it hears no heartbeat
 1. Let it ask for votes, and lead only with those of a majority. A node votes once in each term.
 2. Nodes crash. What must a node `ctx.save` before it votes?
 
-checks.py reads `self.term`, and whether `self.role` is "leader". Announce both facts, by which a scenario finds the leader.
+checks.py reads `self.term`, and whether `self.role` is "leader".
+Keep and announce both facts, by which a scenario finds the leader.
 
-The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
-last for minutes. One scenario leaves a node down. Elect a leader within two seconds of the last fault.
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
+A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A fault can last for minutes. A minority can stay down for good. For all points:
+- No two nodes ever lead in the same term, and the term of a running node never falls.
+- A node leads only with the votes of a majority, its own included, and each vote is on disk before it counts.
+- A majority that is connected elects a leader within two seconds.
+- Within two seconds of the last fault, one node leads, and all are in its term. That lasts while nothing fails.
 """
 
 from dataclasses import dataclass

@@ -8,9 +8,12 @@ This node decides the first value that it hears of, so two proposals at once bre
 
 A crash can keep a record and lose the `ctx.decide` after it, so repeat that in `on_recover`.
 
-The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
-last for minutes. Every crashed node restarts, and clients do not retry.
-Finish all work within two seconds of the last fault or request.
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
+A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+- Within two seconds of the last fault or request, every node has decided each key that any node has. A node may have missed 30.
+- Answer every request with the decided value, unless its node crashes first. Several can wait at one node for one key.
+- A node that reaches a majority answers within two seconds. Never give up or refuse: some clients wait for minutes.
 """
 
 from dataclasses import dataclass

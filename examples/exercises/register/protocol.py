@@ -5,9 +5,12 @@ This node answers from its own copy, and tells the others afterwards.
 2. Let a read ask a majority. Is it enough to return the newest value that it finds?
 3. Messages get lost, and nodes crash. Ask again with a timer, and use `ctx.save` and `on_recover`.
 
-The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
-last for minutes. Every crashed node restarts, and clients do not retry.
-Finish all work within two seconds of the last fault or request.
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
+A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A fault can last for minutes. Crashed nodes restart, and clients do not retry. For all points:
+- Each key is a linearizable register of its own. A node can have several requests at once, also for one key.
+- Answer every request, unless its node crashes first. Never give up or refuse: some clients wait for minutes.
+- A node that reaches a majority answers within two seconds. Most clients wait only 500 ms, so ask again after about 0.1 seconds.
 """
 
 from dataclasses import dataclass

@@ -2,14 +2,18 @@
 
 This node delivers the messages in the order in which they arrive, which differs between nodes.
 1. Let node 0 be the sequencer, which gives each message its position. The network reorders what it sends.
-2. Messages get lost or arrive twice. How does a node notice that it lacks the last one? A client waits for one second.
+2. Messages get lost or arrive twice. How does a node notice that it lacks the last one? Most clients wait for one second.
 3. Nodes crash, also the sequencer, but each restarts. What must be on disk before a delivery, and before a reply?
 
 A node may repeat a `ctx.deliver` with the same position. A crash can keep a record and lose the delivery after it.
 
-The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
-last for minutes. Every crashed node restarts, and clients do not retry.
-Finish all work within two seconds of the last fault or request.
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
+A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+- Within two seconds of the last fault or request, all nodes have delivered each message that was accepted, or that any
+  node has delivered. A node may have missed 150.
+- By then every request has its answer, unless its node has crashed. Never give up or refuse: some clients wait for minutes.
+- While node 0 and a majority reach each other, they answer within one second, also at 100 requests a second.
 """
 
 from dataclasses import dataclass

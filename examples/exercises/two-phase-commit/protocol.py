@@ -2,14 +2,18 @@
 
 The node that a client asks is the coordinator. This one commits without waiting for the votes.
 1. Collect the votes, and then tell all nodes to `ctx.commit` or `ctx.abort`. Reply to a commit, and `ctx.refuse` an abort.
-2. Messages get lost. Who may abort after a timeout, and who must ask? A client waits for one second.
+2. Messages get lost. Who may abort after a timeout, and who must ask? Most clients wait for one second.
 3. Nodes crash. What must a node `ctx.save` before it votes, and the coordinator before it tells its decision?
 
 A crash can keep a record and lose the `ctx.vote`, `ctx.commit` or `ctx.abort` after it, so repeat those in `on_recover`.
 
-The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
-last for minutes. Every crashed node restarts, and clients do not retry.
-Finish all work within two seconds of the last fault or request.
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
+A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+- Every node votes as `can_commit` says, and a yes is on disk before it leaves the node. Many transactions run at once.
+- Without faults, each transaction commits within one second, unless it has a conflict.
+- Within two seconds of the last fault or request, every node that has voted yes has committed or aborted.
+- By then every request has its true answer, unless its coordinator has crashed.
 """
 
 from dataclasses import dataclass
