@@ -1,12 +1,14 @@
 """Tests the exercises of `quorate new --exercise`, their points, and `check --submissions`.
 
-With QUORATE_THOROUGH=1, the solutions run with all seeds.
+With QUORATE_THOROUGH=1, the solutions run with all seeds, and the planned cases with more.
 """
 
 import csv
 import io
+import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 from typing import Any
@@ -15,6 +17,8 @@ from xml.etree import ElementTree
 import quorate
 from test_classes import InFolder
 from test_protocols import EXAMPLES, needs_examples
+
+IS_THOROUGH = os.environ.get("QUORATE_THOROUGH") == "1"
 
 SOLUTIONS = {
     "broadcast": "broadcast.py",
@@ -25,7 +29,20 @@ SOLUTIONS = {
     "total-order": "total_order.py",
 }
 
-#: Classic mistakes in each solution: the right text, the wrong one, and the scenario and the check that catch it.
+WRITE_BACK_NOT_AWAITED = (
+    "self.begin(ctx, Store(request, version, value))",
+    "ctx.multicast(range(ctx.nodes), Store(request, version, value)); ctx.reply(request, value)",
+)
+GIVES_UP = (
+    "self.vote(ctx, timer)",
+    "self.vote(ctx, timer) if ctx.monotonic_clock() < 100 else self.apply(ctx, Decision(timer.transaction, False))",
+)
+ACCEPTS_WITHOUT_PROMISING = (
+    "self.promised[key] = ballot  #",
+    "isinstance(request, Prepare) and self.promised.update({key: ballot})  #",
+)
+
+#: Classic mistakes in each solution: the right text, the wrong one, and one of the first four scenarios and a check that catch it.
 MISTAKES = {
     "broadcast": [
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "nothing-lost"),
@@ -43,23 +60,90 @@ MISTAKES = {
     "two-phase-commit": [
         ("ctx.save(decision)", "ctx.append(decision)", "3-crashes", "atomic-agreement"),
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "termination"),
-        (
-            "self.vote(ctx, timer)",
-            "self.n = getattr(self, 'n', 0) + 1; self.vote(ctx, timer) if self.n < 999 else self.apply(ctx, Decision(timer.transaction, False))",
-            "5-long-faults",
-            "atomic-agreement",
-        ),
     ],
     "paxos": [
         ("reverse=self.lowest_proposal", "reverse=True", "4-all-faults", "agreement"),
         ("if isinstance(record, Prepare | Accept)}", "if isinstance(record, Accept)}", "4-all-faults", "agreement"),
         ("if isinstance(record, Prepare | Accept)}", "if isinstance(record, Prepare)}", "2-minority-down", "agreement"),
         (" or answer.ballot != proposer.request.ballot", "", "3-network", "agreement"),
-        ("self.promised[key] = ballot  #", "isinstance(request, Prepare) and self.promised.update({key: ballot})  #", "2-minority-down", "agreement"),
+        (*ACCEPTS_WITHOUT_PROMISING, "2-minority-down", "agreement"),
     ],
     "total-order": [
         ("if message not in self.log:", "if message not in self.log[-1:]:", "2-loss", "no-duplication"),
         ("ctx.save(message)", "ctx.append(message); ctx.sync()", "3-crashes", "ordered"),
+    ],
+}
+
+#: Changes to a solution, as (right text, wrong text), with the planned case and the check that catch them with every seed.
+#: A case is the number of its scenario, its name, and a value for each varied parameter.
+PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
+    "broadcast": [
+        ("5 cut-off", "nothing-lost", [("if nodes:", "if nodes and ctx.monotonic_clock() < 60:")]),
+        ("6 receiver-restarts", "stays-delivered", [("ctx.save(message)", "ctx.append(message)")]),
+        ("6 sender-restarts", "nothing-lost", [("{message: set(ctx.others) for", "{message: set() for")]),
+        ("6 one-missing", "nothing-lost", [("if nodes:", "if len(nodes) > ctx.nodes - ctx.majority:")]),
+        ("7 sender-alone t=5ms", "nothing-lost", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
+    ],
+    "register": [
+        ("6 write-back-lost", "linearizable", [(" and self.no_write_back", "")]),
+        ("6 write-back-lost", "linearizable", [WRITE_BACK_NOT_AWAITED]),
+        ("6 write-back-lost", "linearizable", [("self.no_write_back", "found.count((version, value)) > 1")]),
+        (
+            "6 write-back-lost",
+            "linearizable",
+            [
+                ("== ctx.majority", "== (2 if is_write_back(self.rounds[message.id][0]) else ctx.majority)"),
+                ("Version = ", "def is_write_back(q): return isinstance(q, Store) and isinstance(q.request, Read)\nVersion = "),
+            ],
+        ),
+        ("6 write-back-forgotten", "linearizable", [("ctx.save(", "isinstance(message.request, Write) and ctx.save(")]),
+        ("6 later-write", "linearizable", [("message.request.key", "0"), ("record.request.key", "0")]),
+        ("6 all-restart", "linearizable", [("ctx.save(message)", "ctx.append(message)")]),
+        ("6 two-writes-at-one-node", "linearizable", [("+ 1, request.id)", "+ 1, ctx.node)")]),
+        (
+            "6 answers-outlive-restart",  # The numbers of the requests begin again after a restart.
+            "linearizable",
+            [
+                ("        self.rounds: ", "        self.requests = []\n        self.rounds: "),
+                ("Query(request))", "Query(replace(request, id=len(self.requests)))); self.requests.append(request)"),
+                ("ctx.reply(request,", "ctx.reply(self.requests[request.id],"),
+                ("+ 1, request.id)", "+ 1, request.id * ctx.nodes + ctx.node)"),
+                ("import dataclass", "import dataclass, replace"),
+            ],
+        ),
+        ("7 write t=70ms", "linearizable", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
+    ],
+    "election": [
+        ("6 minority", "minority-waits", [("self.votes.add(sender)", "self.votes.add(len(self.votes))")]),
+        ("6 halves", "minority-waits", [("== ctx.majority", "== (ctx.nodes + 1) // 2")]),
+        ("6 late-heartbeats", "terms-grow", [("> self.term:", "> self.term or isinstance(message, Heartbeat):")]),
+        ("7 voter-restarts t=28ms first=0", "safe", [("ctx.save((self.term, sender))", "ctx.save((self.term, None))")]),
+        ("7 late-vote t=14ms first=0", "safe", [("< self.term:", "< self.term and not isinstance(message, Vote):")]),
+        ("7 votes-of-two-terms t=14ms first=0", "safe", [("None, set()", "None, self.votes")]),
+    ],
+    "two-phase-commit": [
+        ("5 coordinator-cut-off", "atomic-agreement", [GIVES_UP]),
+        ("6 decision-missed", "atomic-agreement", [("ctx.save(decision)", "ctx.append(decision)")]),
+        ("6 decision-missed", "termination", [("ctx.save(message)", "ctx.append(message)")]),
+        ("6 votes-twice", "unanimous-commit", [(".add(sender)", ".add(len(self.yes_voters[transaction]))")]),
+        ("7 coordinator t=33ms", "atomic-agreement", [("ctx.save(decision)", "ctx.append(decision); ctx.sync()")]),
+        ("7 coordinator t=5ms", "unanimous-commit", [("get(transaction, False)", "get(transaction, True)")]),
+    ],
+    "paxos": [
+        ("6 two-accepted-values a=0", "agreement", [("reverse=self.lowest_proposal", "reverse=True")]),
+        ("6 promise-forgotten a=0", "agreement", [("record, Prepare | Accept)}", "record, Accept)}")]),
+        ("6 accepted-without-promise a=0", "agreement", [ACCEPTS_WITHOUT_PROMISING]),
+        ("6 accepted-without-promise-restarts a=0", "agreement", [("record, Prepare | Accept)}", "record, Prepare)}")]),
+        ("6 promise-outlives-restart a=0", "agreement", [(" or answer.ballot != proposer.request.ballot", "")]),
+        ("6 late-acceptance a=2", "agreement", [("or answer.ballot !=", "or type(answer) is not Accepted and answer.ballot !=")]),
+        ("7 acceptor-restarts t=18.5ms", "agreement", [("send_when_durable(sender, self.answer", "send(sender, self.answer")]),
+    ],
+    "total-order": [
+        ("6 repeated-after-restart", "no-duplication", [("not in self.log:", "not in self.log[-1:]:")]),
+        ("6 gap", "ordered", [("position == len(self.log)", "position >= len(self.log)")]),
+        ("6 gap", "answers", [("Submit(list(self.waiting),", "Submit([],")]),
+        ("6 last-lost", "termination", [("ctx.send(SEQUENCER, Submit(list", "self.waiting and ctx.send(SEQUENCER, Submit(list")]),
+        ("7 sequencer t=12ms", "ordered", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
     ],
 }
 
@@ -78,6 +162,13 @@ SOLITARY = {
 def solution_of(exercise: str) -> str:
     """Without invariants of its own, so that only the scenarios judge it."""
     return (EXAMPLES / SOLUTIONS[exercise]).read_text(encoding="utf-8") + "    invariants = eventually = ()\n"
+
+
+def changed(source: str, changes: list[tuple[str, str]]) -> str:
+    for right, wrong in changes:
+        assert right in source, f"the solution no longer contains {right!r}"
+        source = source.replace(right, wrong)
+    return source
 
 
 def main_handler(exercise: str, body: str) -> str:
@@ -102,6 +193,9 @@ class WithExercise(InFolder):
         (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / path).write_text(text, encoding="utf-8")
 
+    def rungs(self, numbers: str) -> list[str]:
+        return sorted(str(path) for path in self.folder.glob(f"task/ladder/{numbers}-*.toml"))
+
     def score(self, *words: str, status: int = 0) -> Any:
         return json.loads(self.output("check", *words, "--format=json", status=status))["score"]
 
@@ -109,13 +203,14 @@ class WithExercise(InFolder):
 @needs_examples
 class Ladders(WithExercise):
     def test_a_solution_gets_all_points(self) -> None:
-        seeds = [] if os.environ.get("QUORATE_THOROUGH") == "1" else ["--seeds=12"]
+        seeds = [] if IS_THOROUGH else ["--seeds=12"]
         for exercise in SOLUTIONS:
             with self.subTest(exercise):
                 self.start(exercise)
                 self.put("task/protocol.py", solution_of(exercise))
-                score = self.score("task/ladder", *seeds)
-                self.assertEqual((score["points"], score["possible"]), (10, 10))
+                # `--seeds` would also multiply each of the planned cases.
+                scores = [self.score(*self.rungs("[1-4]"), *seeds), self.score(*self.rungs("[5-9]"))]
+                self.assertEqual([(score["points"], score["possible"]) for score in scores], [(5, 5), (5, 5)])
 
     def test_wrong_solutions_lose_points_with_the_default_seeds(self) -> None:
         for exercise, mistakes in MISTAKES.items():
@@ -130,6 +225,32 @@ class Ladders(WithExercise):
                     self.assertEqual((grade["points"], grade["verdict"]), (0, "failed"))
                     self.assertRegex(grade["reason"], f"^(?!no-exceptions){check}")
 
+    def test_a_planned_case_catches_its_mistake_with_every_seed(self) -> None:
+        for exercise, mistakes in PLANNED.items():
+            self.start(exercise)
+            for (planned, check, changes), seed in itertools.product(mistakes, range(5000, 5005 if IS_THOROUGH else 5001)):
+                with self.subTest(exercise, case=planned, change=changes[0], seed=seed):
+                    number, case, *parameters = planned.split()
+                    self.put("task/protocol.py", changed(solution_of(exercise), changes))
+                    flags = [f"--case={case}", *(f"--set={value}" for value in [*parameters, f"seed={seed}"])]
+                    [run] = json.loads(self.output("check", *self.rungs(number), *flags, "--format=json", status=1))["files"]
+                    self.assertIn(check, [one["expectation"] or one["text"] for one in run["cases"] if one["verdict"] == "failed"])
+
+    def test_the_search_finds_a_write_back_that_is_not_awaited(self) -> None:
+        self.start("register")
+        self.put("task/protocol.py", changed(solution_of("register"), [WRITE_BACK_NOT_AWAITED]))
+        self.assertIn("linearizable", self.output("explore", "task/search.toml", status=1))
+
+    def test_the_commands_of_the_page_work(self) -> None:
+        page = (EXAMPLES / "../../docs/course/exercises.md").read_text(encoding="utf-8")
+        [shrink] = re.findall(r"^quorate (shrink .*) --allow-programs(.*)", page, re.MULTILINE)
+        self.start("broadcast")
+        self.output(*"".join(shrink).replace("ladder/", "task/ladder/").split())
+        self.assertTrue((self.folder / "small.svg").is_file())
+        [new] = re.findall(r"`quorate (new \S+ --from paxos[^`]*)`", page)
+        subprocess.run([quorate.executable(), *new.split()], cwd=self.folder, capture_output=True, check=True)
+        self.assertIn("class Paxos(Actor)", (self.folder / new.split()[1] / "protocol.py").read_text(encoding="utf-8"))
+
 
 class Points(WithExercise):
     def test_each_output_has_the_points_also_of_files_that_did_not_run(self) -> None:
@@ -139,7 +260,7 @@ class Points(WithExercise):
             self.assertIn("2 of 10 points", report)
             self.assertIn("undecided: not run", report)
         properties = ElementTree.parse(self.folder / "out.xml").findall("testsuite[@name='points']/properties/property")
-        self.assertEqual([entry.get("value") for entry in properties], ["2", "10", "2", "0", "0", "0", "0"])
+        self.assertEqual([entry.get("value") for entry in properties], ["2", "10", "2", *["0"] * 6])
 
     def test_a_resolved_scenario_keeps_its_points_and_all_its_cases_must_hold(self) -> None:
         self.start("broadcast")
@@ -204,7 +325,7 @@ class Submissions(WithExercise):
         points = {name: grade["points"] for name, grade in grades.items()}
         self.assertEqual(points, {"DAVE.PY": 2, "kept": 2, "renamed": 2, "two": 0, "zipped": 2})
         self.assertIn("in/two/first.py, in/two/second.py", grades["two"]["reason"])
-        text = self.call("check", "--submissions=in", "--seeds=1", file="task/ladder", status=1)
+        text = self.call("check", *self.rungs("2"), "--submissions=in", "--seeds=1", file=self.GRADE[1], status=1)
         self.assertEqual((text.count("several could be meant"), text.count("note: grading in/renamed/mine.py")), (1, 1))
 
     def test_a_grade_depends_only_on_the_submission(self) -> None:
