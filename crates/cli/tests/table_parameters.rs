@@ -63,9 +63,10 @@ fn rows_equal_their_formulas_with_seven_nodes_on_a_slow_network() {
 }
 
 #[test]
-fn closed_forms_with_sums_follow_the_nodes() {
+fn closed_forms_follow_the_parameters() {
     for (arguments, row, expected) in [
         ("election-costs --set nodes=7", "ring, random order: election messages", 18.15),
+        ("all-succeed --set nodes=3 --set network.loss=0.1", "runs in which all have it", 0.729),
         ("majority-availability --set nodes=9", "each up 80 %", 0.019_581_44),
     ] {
         let document = table(&format!("{arguments} --seeds 1"));

@@ -229,6 +229,17 @@ impl Row {
         self.measures.values().next().expect("the parser requires a measure")
     }
 
+    /// See [`RowReport::formula`](report::RowReport::formula). A formula without a name says no more than its value.
+    fn formula(&self) -> Option<&str> {
+        let text = match (&self.closed_forms, &self.claimed) {
+            (PerColumn::All(Some(closed_form)), _) => closed_form.text(),
+            (_, PerColumn::All(Some(ClaimedValue { quantity: None, location }))) => location.text(),
+            _ => return None,
+        };
+        let is_name = |word: &str| word.starts_with(char::is_alphabetic);
+        text.split(|c: char| !c.is_alphanumeric()).any(is_name).then_some(text.trim())
+    }
+
     /// The different measures of the columns, between semicolons.
     fn describe_measures(&self) -> String {
         let mut seen = ChunkSet::new();

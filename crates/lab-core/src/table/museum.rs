@@ -136,6 +136,7 @@ impl TablePlan {
         RowReport {
             name: bug.name.clone(),
             measure: String::new(),
+            formula: None,
             note: Some(bug.source.clone()),
             cells,
             growth: None,

@@ -47,6 +47,7 @@ pub(super) fn derived_key(name: &str) -> Option<&'static str> {
     match name {
         NODES => Some("nodes"),
         LATENCY => Some("network.latency"),
+        "loss" => Some("network.loss"),
         _ => None,
     }
 }

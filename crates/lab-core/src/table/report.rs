@@ -47,6 +47,8 @@ pub struct RowReport {
     /// A description of the measured quantity.
     pub name: String,
     pub measure: String,
+    /// The closed form or the claimed formula, if all columns have the same.
+    pub(super) formula: Option<String>,
     pub note: Option<String>,
     pub cells: Vec<Cell>,
     pub growth: Option<GrowthFit>,
@@ -219,6 +221,7 @@ impl TablePlan {
         RowReport {
             name: row.name.clone(),
             measure: row.describe_measures(),
+            formula: row.formula().map(str::to_string),
             note: row.note.as_deref().map(|note| self.table.parameters.fill_in(note)),
             cells,
             growth: row.growth.map(|order| order.fit(&measurements)),

@@ -97,6 +97,7 @@ impl TablePlan {
         report.rows.push(RowReport {
             name: RANK_ROW.to_string(),
             measure: "rank among the columns, over all rows and repeats; 1 is best".to_string(),
+            formula: None,
             note: None,
             cells: ranks.iter().map(|ranks| mean_cell(ranks, Unit::Count)).collect(),
             growth: None,

@@ -80,6 +80,7 @@ impl Comparison {
             claimed_basis: Basis::CommonClaim,
             name: self.mechanisms[row].name().to_string(),
             measure: self.mechanisms[row].protocol.clone(),
+            formula: None,
             note: None,
             cells: (0..self.quantities.len()).map(|column| cells[&(row, column)].cell.clone()).collect(),
         };

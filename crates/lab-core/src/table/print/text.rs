@@ -51,6 +51,7 @@ impl TableReport {
         };
         let details = [row.measure.clone(), tolerance, seeds].into_iter().filter(|detail| !detail.is_empty());
         text += &paragraph("  ", &details.collect::<Vec<_>>().join(", "));
+        text.extend(row.formula.iter().map(|formula| paragraph("  Formula: ", formula)));
         text += &format_cells(self, row);
         for (columns, note) in notes(self, row) {
             text += &paragraph(&format!("  {}{columns}: ", row.mark_before(&note)), &note);
