@@ -26,6 +26,8 @@ impl Work {
     pub(crate) const PENDING_READ: Work = Work(4);
     /// Nothing was outstanding, but an update had succeeded. The end of the run shows whether this was its tail, or idle.
     pub(crate) const LATE: Work = Work(5);
+    /// The whole chain is idle, whatever is outstanding. See [`crate::Context::report_maintenance`].
+    pub(crate) const MAINTENANCE: Work = Work(6);
 
     /// An array of this length needs no check of an [index](Work::index).
     pub(crate) const SLOTS: usize = 8;

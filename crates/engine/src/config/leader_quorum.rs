@@ -6,7 +6,7 @@ use crate::base::id::{NodeId, NodeSet};
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum LeaderQuorum {
-    /// `failover.leader` then assumes a majority, and the metrics `leader.*` ignore followers that are down.
+    /// The leader must be connected, and reach a majority, or as many nodes as when it announced itself.
     #[default]
     Unknown,
     /// The leader serves however many others are down, as a single server does. A partition can still cut it off.
@@ -15,17 +15,6 @@ pub enum LeaderQuorum {
     Majority,
     /// This many nodes, the leader included.
     Nodes(u32),
-}
-
-impl LeaderQuorum {
-    /// `None` if the protocol declares no quorum.
-    pub(crate) fn size(self, member_count: u32) -> Option<u32> {
-        match self {
-            LeaderQuorum::Unknown | LeaderQuorum::NotNeeded => None,
-            LeaderQuorum::Majority => Some(member_count / 2 + 1),
-            LeaderQuorum::Nodes(count) => Some(count),
-        }
-    }
 }
 
 /// The nodes that vote, in a protocol that chooses them itself. A leader needs a majority of each set.

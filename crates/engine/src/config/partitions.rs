@@ -4,7 +4,7 @@
 
 use crate::base::activations::{Activations, EndedActivations};
 use crate::base::collections::ChunkMap;
-use crate::base::id::{NodeId, NodeSet};
+use crate::base::id::NodeId;
 use crate::config::fault::Partition;
 
 pub(crate) const PARTITION_CLASSES_MAX: usize = 64;
@@ -19,8 +19,6 @@ pub(crate) struct Partitions {
     /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are blocked.
     blocked: [u64; PARTITION_CLASSES_MAX],
     class_count: usize,
-    /// A bitmask of the classes whose nodes reach too few members to lead. See [`Partitions::update_isolated`].
-    isolated: u64,
     active: Vec<ActivePartition>,
     /// The number of partitions started so far, which orders their activations.
     start_count: u64,
@@ -68,7 +66,6 @@ impl Partitions {
             classes: vec![0; node_count],
             blocked: [0; PARTITION_CLASSES_MAX],
             class_count: 1,
-            isolated: 0,
             active: Vec::new(),
             start_count: 0,
             epoch: 1,
@@ -112,28 +109,6 @@ impl Partitions {
     #[inline]
     pub(crate) fn none_started_since(&self, epoch: u8) -> bool {
         epoch == self.epoch
-    }
-
-    /// Whether the node reached too few members, itself included, at the last [`Self::update_isolated`].
-    pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
-        self.isolated >> self.classes[node.index()] & 1 != 0
-    }
-
-    /// Finds the nodes that reach fewer than `needed` of `members` in both directions.
-    pub(crate) fn update_isolated(&mut self, members: &NodeSet, needed: u64) {
-        self.isolated = 0;
-        if !self.any_active && members.len() >= needed {
-            return;
-        }
-        let mut class_sizes = vec![0; self.class_count];
-        members.iter().for_each(|node| class_sizes[usize::from(self.classes[node.index()])] += 1);
-        let is_blocked = |one: usize, other: usize| (self.blocked[one] >> other | self.blocked[other] >> one) & 1 != 0;
-        for class in 0..class_sizes.len() {
-            let reachable = (0..class_sizes.len()).filter(|other| !is_blocked(class, *other));
-            // A node reaches itself, even if it cannot reach other members of its class.
-            let reachable_count = reachable.map(|other| class_sizes[other]).sum::<u64>() + u64::from(is_blocked(class, class));
-            self.isolated |= u64::from(reachable_count < needed) << class;
-        }
     }
 
     /// Nodes of one class are cut off from the same others.
@@ -252,6 +227,7 @@ impl Partitions {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::id::NodeSet;
 
     fn groups(sets: &[(u32, u32)]) -> Partition {
         Partition::Groups(sets.iter().map(|&(low, high)| NodeSet::range(low, high)).collect())
@@ -297,30 +273,6 @@ mod tests {
                 }
             }
         }
-    }
-
-    #[test]
-    fn nodes_that_reach_fewer_than_half_of_the_members_are_isolated() {
-        let isolated = |partition: Partition, members: NodeSet| {
-            let mut state = Partitions::new(8);
-            state.add(0, partition, 0).unwrap();
-            state.update_isolated(&members, members.len().div_ceil(2));
-            (0..5).filter(|node| state.is_isolated(NodeId(*node))).collect::<Vec<u32>>()
-        };
-        let five_members = || NodeSet::range(0, 5);
-        assert_eq!(isolated(groups(&[(0, 2), (2, 5)]), five_members()), [0, 1]);
-        assert_eq!(isolated(groups(&[(0, 3), (2, 5)]), five_members()), [0u32; 0], "node 2 connects both groups");
-        assert_eq!(
-            isolated(Partition::OneWay(NodeSet::range(0, 1), five_members()), five_members()),
-            [0],
-            "a node whose messages are all lost"
-        );
-        assert_eq!(
-            isolated(groups(&[(0, 1), (1, 2)]), NodeSet::range(0, 2)),
-            [0u32; 0],
-            "half is enough: one of a pair may serve alone"
-        );
-        assert_eq!(isolated(groups(&[(0, 1), (1, 3)]), NodeSet::range(0, 3)), [0], "non-members do not count");
     }
 
     #[test]

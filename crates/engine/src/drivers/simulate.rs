@@ -96,8 +96,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         }
         world.start_sampling();
         world.start_gathering();
+        world.start_connectivity();
         world.start_headlines();
-        world.cut_dead_links();
         world.plan_probes();
         world.start();
         let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None, storm: None };
@@ -462,6 +462,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             slowest_disk: world.disks.slowest(),
             full_disk_stops: std::mem::take(&mut world.disks.stops),
             records_withheld: world.disks.withheld_total,
+            takeover_count: world.leaders.takeover_count,
             leader_changes: std::mem::take(&mut world.leaders.changes),
             retries: std::mem::take(&mut world.retries.counts),
             closed_form: None,
@@ -499,7 +500,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             host_waits: world.hosts.waits.clone(),
             busiest_host: world.hosts.busiest(now),
             overflows: world.overflows,
-            leaderless: world.leaders.finish(end_of_run),
+            leaderless: world.leaders.leaderless_time(end_of_run),
             clock_bounds: world.clock_bounds.outcomes(),
             faulty: world.byzantine.ever_byzantine().to_vec(),
             signatures: world.signatures.totals,

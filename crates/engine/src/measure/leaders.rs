@@ -1,9 +1,10 @@
-//! Tracks which node has announced itself as the leader, and measures the gaps in which no leader is available.
+//! Tracks who leads, and the gaps in which no leader can serve. All metrics of leaders come from here, by the rule of "Failover" in
+//! `docs/headlines.md`.
 
 use crate::base::id::{NodeId, NodeSet};
 use crate::base::time::{Nanos, Time};
-use crate::config::leader_quorum::Voters;
-use crate::measure::outcome::LeaderlessTime;
+use crate::config::connectivity::Connectivity;
+use crate::config::leader_quorum::{LeaderQuorum, Voters};
 use crate::protocol::actor::Actor;
 use crate::protocol::context::Context;
 
@@ -13,59 +14,83 @@ pub fn report_voters<A: Actor>(ctx: &mut Context<'_, A>, sets: Vec<NodeSet>) {
     ctx.observations.voters = Some(Voters(sets));
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LeaderLoss {
+    pub from: Time,
+    /// `None` if the run ended first.
+    pub until: Option<Time>,
+}
+
+/// Statistics of the gaps without a leader that can serve.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct LeaderlessTime {
+    /// The longest gap. The wait for the first leader counts as a gap.
+    pub longest: Nanos,
+    pub total: Nanos,
+    /// The time from the last loss of a leader to its replacement. 0 if none was lost; `None` if the run ends leaderless.
+    pub recovery: Option<Nanos>,
+}
+
 /// A node that says that it leads.
 #[derive(Clone, Copy, Debug)]
 struct Claim {
     node: NodeId,
     term: u128,
+    /// The nodes that it reached when it said so. A protocol that elects it without a majority evidently needs none.
+    supporter_count: u32,
     /// See [`crate::Context::hand_over`].
     successor: Option<NodeId>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderTracker {
-    /// The last that a leader has reported.
+    /// The last that a leader has reported. They take the place of the declared quorum.
     pub(crate) voters: Option<Voters>,
     /// The most recent leader, unless it has stepped down or crashed. It may be paused or partitioned.
     leader: Option<NodeId>,
     term: u128,
     /// A node that is cut off replaces nobody, so there can be several.
     claims: Vec<Claim>,
-    /// The start of the current gap; `None` while a leader is available.
-    leaderless_since: Option<Time>,
     /// The first node that announced itself, and when.
     pub(crate) first: Option<(NodeId, Time)>,
     /// See [`crate::outcome::Outcome::leader_changes`].
     pub(crate) changes: Vec<(Time, NodeId)>,
-    had_leader: bool,
-    longest_gap: Nanos,
-    total_gap: Nanos,
-    /// The length of the last completed gap. The wait for the first leader does not count.
-    last_recovery_time: Nanos,
+    /// See [`crate::outcome::Outcome::takeover_count`].
+    pub(crate) takeover_count: u64,
+    /// When a leader could first serve.
+    available_from: Option<Time>,
+    /// The later gaps. Only the last can be open, and none of the others is empty.
+    losses: Vec<LeaderLoss>,
 }
 
 impl LeaderTracker {
-    pub(crate) fn new() -> LeaderTracker {
-        LeaderTracker { leaderless_since: Some(Time::ZERO), ..LeaderTracker::default() }
-    }
-
     /// The current leader. It may be paused or partitioned.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         self.leader
     }
 
     /// Makes the node [the leader](Self::leader), unless its term is older than the current leader's.
-    pub(crate) fn record_leader(&mut self, node: NodeId, term: u128) {
+    pub(crate) fn record_leader(&mut self, now: Time, node: NodeId, term: u128) {
+        self.first.get_or_insert((node, now));
         // Terms may start again from 0 after disks are lost, so accept any term while there is no leader.
         if term >= self.term || self.leader.is_none() {
-            (self.leader, self.term) = (Some(node), term);
+            self.leader = Some(node);
+            self.term = term;
         }
     }
 
-    /// The claim ends those without a higher term, of the nodes that this one `can_replace`.
-    pub(crate) fn record_claim(&mut self, node: NodeId, term: u128, can_replace: impl Fn(NodeId) -> bool) {
-        self.claims.retain(|claim| claim.node != node && (claim.term > term || !can_replace(claim.node)));
-        self.claims.push(Claim { node, term, successor: None });
+    pub(crate) fn record_claim(&mut self, now: Time, node: NodeId, term: u128, connectivity: &Connectivity) {
+        if self.changes.last().is_none_or(|(_, last)| *last != node) {
+            let is_handed_over = self.claims.iter().any(|claim| claim.successor == Some(node));
+            self.takeover_count += u64::from(!self.changes.is_empty() && !is_handed_over);
+            self.changes.push((now, node));
+        }
+        self.withdraw_claim(node);
+        // Not every protocol tells a leader that it has been replaced.
+        if connectivity.is_connected(node) {
+            self.claims.retain(|claim| claim.term > term || !connectivity.is_connected(claim.node));
+        }
+        self.claims.push(Claim { node, term, supporter_count: connectivity.reached_by(node), successor: None });
     }
 
     pub(crate) fn record_successor(&mut self, node: NodeId, successor: NodeId) {
@@ -78,39 +103,55 @@ impl LeaderTracker {
         self.claims.retain(|claim| claim.node != node);
     }
 
-    pub(crate) fn has_claim(&self, can_lead: impl Fn(NodeId) -> bool) -> bool {
-        self.claims.iter().any(|claim| can_lead(claim.node) && claim.successor.is_none_or(&can_lead))
-    }
-
     pub(crate) fn record_resignation(&mut self, node: NodeId) {
         self.withdraw_claim(node);
         self.leader = self.leader.filter(|leader| *leader != node);
     }
 
-    /// Records whether a leader is available from `now` on.
-    pub(crate) fn record_availability(&mut self, now: Time, is_available: bool) {
-        match self.leaderless_since {
-            None if !is_available => self.leaderless_since = Some(now),
-            Some(since) if is_available => {
-                let gap = now.since(since);
-                (self.longest_gap, self.total_gap) = (self.longest_gap.max(gap), self.total_gap + gap);
-                if self.had_leader && gap > 0 {
-                    self.last_recovery_time = gap;
-                }
-                (self.leaderless_since, self.had_leader) = (None, true);
+    /// Call this after the claims, the voters or the connectivity have changed.
+    pub(crate) fn update(&mut self, now: Time, quorum: LeaderQuorum, connectivity: &Connectivity) {
+        let can_lead = |node: NodeId, supporter_count: u32| {
+            if let Some(voters) = &self.voters {
+                return connectivity.is_running(node) && voters.has_quorum(|voter| connectivity.reaches(node, voter));
             }
-            _ => {}
+            let reaches = |count: u32| connectivity.reached_by(node) >= count;
+            match quorum {
+                LeaderQuorum::Unknown => connectivity.is_connected(node) && reaches(supporter_count.min(connectivity.majority())),
+                LeaderQuorum::NotNeeded => connectivity.is_connected(node),
+                LeaderQuorum::Majority => connectivity.is_running(node) && reaches(connectivity.majority()),
+                LeaderQuorum::Nodes(count) => connectivity.is_running(node) && reaches(count),
+            }
+        };
+        let leads =
+            |claim: &Claim| std::iter::once(claim.node).chain(claim.successor).all(|node| can_lead(node, claim.supporter_count));
+        let is_available = self.claims.iter().any(leads);
+        self.record_availability(now, is_available);
+    }
+
+    fn record_availability(&mut self, now: Time, is_available: bool) {
+        match (self.losses.last_mut().filter(|loss| loss.until.is_none()), is_available) {
+            (Some(loss), true) if loss.from == now => _ = self.losses.pop(),
+            (Some(loss), true) => loss.until = Some(now),
+            (None, true) => _ = self.available_from.get_or_insert(now),
+            (None, false) if self.available_from.is_some() => self.losses.push(LeaderLoss { from: now, until: None }),
+            (_, false) => {}
         }
     }
 
-    /// The statistics of all gaps. `now` is the end of the run.
-    pub(crate) fn finish(&self, now: Time) -> LeaderlessTime {
-        let current_gap = self.leaderless_since.map(|since| now.since(since));
-        LeaderlessTime {
-            longest: self.longest_gap.max(current_gap.unwrap_or(0)),
-            total: self.total_gap + current_gap.unwrap_or(0),
-            recovery: Some(self.last_recovery_time).filter(|_| current_gap.is_none()),
-        }
+    /// The losses that last beyond `start`. An earlier loss counts from then on.
+    pub(crate) fn losses_from(&self, start: Time) -> Vec<LeaderLoss> {
+        let later = self.losses.iter().filter(|loss| loss.until.is_none_or(|until| until > start));
+        later.map(|loss| LeaderLoss { from: loss.from.max(start), ..*loss }).collect()
+    }
+
+    pub(crate) fn leaderless_time(&self, end: Time) -> LeaderlessTime {
+        let first_wait = LeaderLoss { from: Time::ZERO, until: self.available_from };
+        let gaps = || [&first_wait].into_iter().chain(&self.losses).map(|gap| gap.until.unwrap_or(end).since(gap.from));
+        let recovery = match self.losses.last() {
+            Some(loss) => loss.until.map(|until| until.since(loss.from)),
+            None => self.available_from.map(|_| 0),
+        };
+        LeaderlessTime { longest: gaps().max().unwrap_or(0), total: gaps().sum(), recovery }
     }
 }
 
@@ -127,7 +168,7 @@ mod tests {
         };
         for _ in 0..2_000 {
             let availability: Vec<bool> = (0..20).map(|_| draw().is_multiple_of(3)).collect();
-            let mut leaders = LeaderTracker::new();
+            let mut leaders = LeaderTracker::default();
             (0..).zip(&availability).for_each(|(at, is_up)| leaders.record_availability(Time(at), *is_up));
             let gaps: Vec<&[bool]> = availability.split(|is_up| *is_up).filter(|gap| !gap.is_empty()).collect();
             let first = availability.iter().position(|is_up| *is_up);
@@ -139,31 +180,32 @@ mod tests {
                 total: gaps.iter().map(|gap| gap.len() as u64).sum(),
                 recovery: availability[19].then_some(last_gap as u64),
             };
-            assert_eq!(leaders.finish(Time(20)), expected, "{availability:?}");
+            assert_eq!(leaders.leaderless_time(Time(20)), expected, "{availability:?}");
         }
     }
 
     #[test]
     fn a_leader_that_is_cut_off_replaces_nobody() {
-        for can_replace in [true, false] {
-            let mut leaders = LeaderTracker::new();
-            leaders.record_claim(NodeId(0), 1, |_| true);
-            leaders.record_claim(NodeId(1), 2, |_| can_replace);
-            assert_eq!(leaders.has_claim(|node| node == NodeId(0)), !can_replace);
+        for is_cut_off in [true, false] {
+            let (mut leaders, mut connectivity) = (LeaderTracker::default(), Connectivity::new(3, 0));
+            connectivity.set_running(NodeId(1), !is_cut_off);
+            leaders.record_claim(Time(1), NodeId(0), 1, &connectivity);
+            leaders.record_claim(Time(2), NodeId(1), 2, &connectivity);
+            assert_eq!(leaders.claims.iter().any(|claim| claim.node == NodeId(0)), is_cut_off);
         }
     }
 
     #[test]
     fn a_leader_of_an_earlier_term_is_ignored() {
         let (old, new) = (NodeId(0), NodeId(1));
-        let mut leaders = LeaderTracker::new();
-        leaders.record_leader(new, 3);
-        leaders.record_leader(old, 2);
+        let mut leaders = LeaderTracker::default();
+        leaders.record_leader(Time::ZERO, new, 3);
+        leaders.record_leader(Time::ZERO, old, 2);
         leaders.record_resignation(old);
         assert_eq!(leaders.leader(), Some(new));
         leaders.record_resignation(new);
         assert_eq!(leaders.leader(), None);
-        leaders.record_leader(old, 1);
+        leaders.record_leader(Time::ZERO, old, 1);
         assert_eq!(leaders.leader(), Some(old), "terms may restart if all disks are lost");
     }
 }

@@ -22,6 +22,7 @@ use crate::measure::convergence::ConvergenceOutcome;
 use crate::measure::deliveries::Deliveries;
 use crate::measure::events::EventValues;
 use crate::measure::headlines::Headlines;
+use crate::measure::leaders::LeaderlessTime;
 use crate::measure::ledger::Ledger;
 use crate::measure::monitoring::Sample;
 use crate::measure::omissions::Omission;
@@ -124,6 +125,8 @@ pub struct Outcome {
     pub records_withheld: u64,
     /// Each time that another node became the leader, from the first leader on.
     pub leader_changes: Vec<(Time, NodeId)>,
+    /// The later ones of those, without the turns that a leader [handed over](crate::Context::hand_over).
+    pub takeover_count: u64,
     pub retries: RetryCounts,
     pub closed_form: Option<ClosedForm>,
     /// The values that handlers passed to [`crate::Context::observe`].
@@ -219,18 +222,6 @@ impl Outcome {
     pub fn has_lost_disk(&self) -> bool {
         self.disks.wiped + self.disks.corrupt > 0
     }
-}
-
-/// Statistics of the gaps without an available leader. A replica counts as the leader from its announcement until it steps down,
-/// crashes, or is replaced by an available leader with a later term. A leader is unavailable while it is paused, or lacks its
-/// [quorum](crate::LeaderQuorum). If it has none, partitions must let it reach half of the members, itself included.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct LeaderlessTime {
-    /// The longest gap. The wait for the first leader counts as a gap.
-    pub longest: Nanos,
-    pub total: Nanos,
-    /// The time from the last loss of a leader to its replacement. 0 if none was lost; `None` if the run ends leaderless.
-    pub recovery: Option<Nanos>,
 }
 
 /// One replica's traffic with other replicas: messages sent, messages received, and bytes sent.

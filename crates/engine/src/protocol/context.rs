@@ -82,6 +82,8 @@ pub enum Effect<A: Actor> {
     StandAside,
     /// See [`Context::hand_over`].
     HandOver(NodeId),
+    /// See [`Context::report_maintenance`].
+    Maintenance,
 }
 
 /// A handler's interface to the simulator: provides its inputs and collects its effects.

@@ -6,7 +6,7 @@ use super::costs::audit;
 use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
-use crate::base::chain::Chain;
+use crate::base::chain::{Chain, Work};
 use crate::base::fact::Fact;
 use crate::base::hint::cold_path;
 use crate::base::id::{NodeId, OpId, UpdateId};
@@ -66,6 +66,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     self.recorder.record(|trace| trace.add_cause(self.now, id, operation));
                     chain = chain.at_least(self.operations.outcomes[operation.index()].depth);
                 }
+                Effect::Maintenance if self.headlines.is_none() => {}
+                Effect::Maintenance => chain = chain.with_work(Work::MAINTENANCE),
                 _ => self.apply_other_effect(id, chain, index),
             }
             index += 1;

@@ -154,12 +154,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 if let Err(classes) = self.partitions.add(*number, partition.clone(), index) {
                     self.fail(RunError::PartitionClasses { at: self.now, classes });
                 }
-                self.follow_cut(fault, EndedActivations::All);
                 FaultEffect::Nodes(NodeSet::from_ranges(partition.sets().into_iter().flat_map(NodeSet::ranges).copied()))
             }
             Fault::Heal(number) => {
                 let ended = self.partitions.remove(*number, self.activations_ended_by(index));
-                self.follow_cut(fault, self.activations_ended_by(index));
                 FaultEffect::EndedCount(u64::from(ended))
             }
             Fault::Crash(nodes, tail) => self.apply_to_each(nodes, |world, node| world.crash_with_tail(node, *tail, Some(index))),
@@ -184,7 +182,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Fault::Leave(nodes) => {
                 let members = nodes.without(&self.absent);
                 self.absent.assign(nodes, true);
-                self.update_leader_reachability();
                 self.apply_to_each(nodes, |world, node| {
                     world.crash_with_tail(node, UnsyncedTail::Lost, Some(index));
                     world.replace_disk(node, Some(index));
@@ -193,7 +190,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Fault::Join(nodes) => {
                 self.absent.assign(nodes, false);
-                self.update_leader_reachability();
                 self.apply_to_each(nodes, |world, node| {
                     let was_down = world.nodes[node.index()].status == NodeStatus::Down;
                     if was_down {
@@ -209,13 +205,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Fault::Degrade(number, degradation) => {
                 self.links.start_degradation(self.now, *number, degradation, index);
-                self.follow_cut(fault, EndedActivations::All);
                 self.update_message_inspection();
                 FaultEffect::Nodes(degradation.from.union(&degradation.to))
             }
             Fault::Mend(number) => {
                 let ended = self.links.end_degradations(*number, self.activations_ended_by(index));
-                self.follow_cut(fault, self.activations_ended_by(index));
                 self.update_message_inspection();
                 ended.iter().for_each(|stats| self.record_degradation(*stats));
                 FaultEffect::EndedCount(ended.len() as u64)

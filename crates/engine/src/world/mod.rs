@@ -49,6 +49,7 @@ use crate::base::timers::Timer;
 use crate::base::violation::Violation;
 use crate::base::wire::Wire;
 use crate::config::branch::Priorities;
+use crate::config::connectivity::Connectivity;
 use crate::config::fault::absent_at_start;
 use crate::config::fault::timeline::FaultLog;
 use crate::config::named_steps::StepProgress;
@@ -132,8 +133,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// For each kind of fact, how many were announced. The last entry counts those without a kind.
     pub(crate) fact_counts: Vec<u64>,
     pub(crate) leaders: LeaderTracker,
-    /// The partitions together with the links that lose everything. `None` until there is such a link, and without leaders.
-    cuts: Option<Box<Partitions>>,
+    /// `None` unless a simulation has leaders or headline measures.
+    connectivity: Option<Box<Connectivity>>,
     pub(crate) rivals: RivalLeaders,
     /// Nodes that have left or have not joined yet.
     absent: NodeSet,
@@ -337,8 +338,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             last_announcers: vec![None; A::fact_kinds(options).len()],
             fact_counts: vec![0; if S::TIMED { A::fact_kinds(options).len() + 1 } else { 0 }],
             delivers_on_arrival: run.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
-            leaders: LeaderTracker::new(),
-            cuts: None,
+            leaders: LeaderTracker::default(),
+            connectivity: None,
             rivals: RivalLeaders::default(),
             absent: absent_at_start(&run.faults),
             triggers,

@@ -150,7 +150,7 @@ impl Space {
             }
         }
         world.now = *parts.time(state[TIME]);
-        (world.leaders, world.rivals) = (LeaderTracker::new(), RivalLeaders::default());
+        (world.leaders, world.rivals) = (LeaderTracker::default(), RivalLeaders::default());
         world.signatures.forget_work();
         world.facts.clear();
         world.fact_depths.clear();

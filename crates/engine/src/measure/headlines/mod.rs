@@ -5,38 +5,31 @@
 //! owes a client an answer, or a replica lags behind another on its side of the partitions. That decides which periodic traffic is the
 //! cost of operations, and which is idle.
 
-mod connectivity;
 mod debts;
-mod leader;
 mod observed;
 mod outages;
 mod rest;
 mod traffic;
 
-use crate::base::activations::EndedActivations;
 use crate::base::chain::Work;
 use crate::base::collections::ChunkMap;
-use crate::base::fact::Leadership;
-use crate::base::id::{NodeId, NodeSet, OpId};
+use crate::base::id::{NodeId, OpId};
 use crate::base::message::MessageKind;
 use crate::base::operation_status::OperationStatus;
 use crate::base::time::{Nanos, Time};
-use crate::config::cuts::{as_cut, dead_links, reverse_cut};
+use crate::config::connectivity::Connectivity;
 use crate::config::fault::Fault;
-use crate::config::leader_quorum::Voters;
 use crate::config::setup::Setup;
 use crate::measure::convergence::{Convergence, HeadlineWaits};
+use crate::measure::leaders::{LeaderLoss, LeaderTracker};
 use crate::measure::outcome::OperationOutcome;
-use connectivity::Connectivity;
 use debts::{Debt, Debts};
-pub use leader::LeaderLoss;
-use leader::LeaderWatch;
 use observed::ObservedStates;
 use outages::Attempts;
 pub use outages::Outage;
-use traffic::Ending;
-pub(crate) use traffic::TrafficMeter;
+use std::ops::Range;
 pub use traffic::{Amount, TrafficSplit, Unobserved};
+pub(crate) use traffic::{Ending, TrafficMeter};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Headlines {
@@ -60,9 +53,25 @@ pub struct Headlines {
     connections: ChunkMap<NodeId, Vec<Time>>,
     /// `None` if the replicas report their own states.
     pub outside_view: Option<OutsideView>,
+    /// See [`Headlines::adopt_rest_of`].
+    pub continuation: Option<Box<Headlines>>,
+    /// What `traffic` was split from.
+    meter: TrafficMeter,
+    ending: Ending,
 }
 
 impl Headlines {
+    pub fn end(&self) -> Time {
+        self.ending.at
+    }
+
+    /// Takes the idle traffic from the same run with a quiet period at its end, which shows better which kinds are periodic.
+    pub fn adopt_rest_of(&mut self, longer: Box<Headlines>) {
+        assert!(longer.end() >= self.end(), "the continuation ends at {}, before the run at {}", longer.end(), self.end());
+        self.traffic = self.meter.split(self.ending, &longer.meter.periodic_kinds(longer.ending)).0;
+        self.continuation = Some(longer);
+    }
+
     /// The times at which the node ceased to be connected, for a protocol that times its own updates.
     pub fn disconnections(&self, node: NodeId) -> impl Iterator<Item = Time> {
         self.connections.get(&node).into_iter().flatten().step_by(2).copied()
@@ -107,13 +116,11 @@ struct OperationNote {
 #[derive(Clone)]
 pub(crate) struct HeadlineMeter {
     pub(crate) traffic: TrafficMeter,
-    connectivity: Connectivity,
     /// What the other fields know of the connectivity.
     is_connected: Vec<bool>,
     running_count: u32,
     has_cut: bool,
     connections: ChunkMap<NodeId, Vec<Time>>,
-    leader: LeaderWatch,
     debts: Debts,
     has_lagging_replica: bool,
     observed: ObservedStates,
@@ -135,18 +142,16 @@ impl HeadlineMeter {
     pub(crate) fn start(
         run: &Setup,
         kinds: &[MessageKind],
-        absent: &NodeSet,
+        connectivity: &Connectivity,
         convergence: &mut Convergence,
     ) -> Box<HeadlineMeter> {
         let nodes = run.nodes;
         let mut meter = Box::new(HeadlineMeter {
             traffic: TrafficMeter::new(nodes, kinds, run.settings.is_quiescent, run.duration),
-            connectivity: Connectivity::new(nodes, absent.len() as u32),
             is_connected: vec![true; nodes as usize],
             running_count: nodes,
             has_cut: false,
             connections: ChunkMap::new(),
-            leader: LeaderWatch::new(run.settings.leader_quorum),
             debts: Debts::default(),
             has_lagging_replica: false,
             observed: ObservedStates::default(),
@@ -160,10 +165,8 @@ impl HeadlineMeter {
             idle_node_time: 0,
             busy_time: 0,
         });
-        absent.iter().for_each(|node| meter.set_running(Time::ZERO, node, false, convergence));
-        for cut in dead_links(&run.network, nodes) {
-            let changed = meter.connectivity.apply_cut(Some(cut), EndedActivations::All, absent.len() as u32);
-            meter.apply_connections(Time::ZERO, changed, convergence);
+        if connectivity.has_cut() || connectivity.running_count() < nodes {
+            meter.apply_connections(Time::ZERO, connectivity.nodes(), connectivity, convergence);
         }
         meter
     }
@@ -225,6 +228,7 @@ impl HeadlineMeter {
         now: Time,
         operation: OpId,
         outcome: &OperationOutcome,
+        connectivity: &Connectivity,
         convergence: &mut Convergence,
     ) {
         self.notes[operation.index()].is_at_connected_node |= self.is_connected[outcome.to.index()];
@@ -242,53 +246,35 @@ impl HeadlineMeter {
         }
         self.tally.successful_updates += 1;
         self.observed.acknowledge_update(outcome.to);
-        self.update_observed_lag(now);
+        self.update_observed_lag(now, connectivity);
     }
 
     #[inline(never)]
-    pub(crate) fn observe_state(&mut self, now: Time, node: NodeId, part: usize, value: usize) {
+    pub(crate) fn observe_state(&mut self, now: Time, node: NodeId, part: usize, value: usize, connectivity: &Connectivity) {
         if self.observed.observe(node, part, value) {
             self.traffic.rest.note_activity(now);
         }
-        self.update_observed_lag(now);
+        self.update_observed_lag(now, connectivity);
     }
 
-    fn update_observed_lag(&mut self, now: Time) {
-        let has_lag_on = |side| self.observed.has_lag(|node| self.connectivity.side_of(node) == Some(side));
+    fn update_observed_lag(&mut self, now: Time, connectivity: &Connectivity) {
+        let has_lag_on = |side| self.observed.has_lag(|node| connectivity.side_of(node) == Some(side));
         self.has_observed_lag =
-            self.observed.has_lag(|node| self.is_connected[node.index()]) || self.connectivity.sides().any(has_lag_on);
+            self.observed.has_lag(|node| self.is_connected[node.index()]) || connectivity.sides().any(has_lag_on);
         self.update_outstanding(now);
     }
 
-    #[inline(never)]
-    pub(crate) fn change_leadership(&mut self, now: Time, node: NodeId, change: Leadership) {
-        self.leader.announce(now, node, change, &self.connectivity);
-    }
-
-    pub(crate) fn hand_over_leadership(&mut self, now: Time, node: NodeId, successor: NodeId) {
-        self.leader.note_successor(node, successor);
-        self.leader.update(now, &self.connectivity);
-    }
-
-    pub(crate) fn change_voters(&mut self, now: Time, voters: Voters) {
-        self.leader.voters = Some(voters);
-        self.leader.update(now, &self.connectivity);
-    }
-
-    pub(crate) fn crash(&mut self, now: Time, node: NodeId, convergence: &mut Convergence) {
-        self.leader.forget(node);
-        self.observed.forget(node);
-        self.pause(now, node, convergence);
-    }
-
-    pub(crate) fn pause(&mut self, now: Time, node: NodeId, convergence: &mut Convergence) {
-        self.note_fault(now);
-        self.set_running(now, node, false, convergence);
-    }
-
-    fn note_fault(&mut self, now: Time) {
-        self.leader.note_fault(now);
+    pub(crate) fn note_stop(&mut self, now: Time, node: NodeId, is_crash: bool) {
+        if is_crash {
+            self.observed.forget(node);
+        }
         add_instant(&mut self.fault_times, now);
+    }
+
+    pub(crate) fn note_fault(&mut self, now: Time, fault: &Fault) {
+        if outages::may_interrupt(fault) {
+            add_instant(&mut self.fault_times, now);
+        }
     }
 
     pub(crate) fn note_repair(&mut self, now: Time, convergence: &mut Convergence) {
@@ -296,41 +282,24 @@ impl HeadlineMeter {
         add_instant(&mut self.repair_times, now);
     }
 
+    /// `changed` are the nodes whose connection may have changed.
     #[inline(never)]
-    pub(crate) fn set_running(&mut self, now: Time, node: NodeId, is_running: bool, convergence: &mut Convergence) {
-        let changed = self.connectivity.set_running(node, is_running);
-        self.apply_connections(now, changed, convergence);
-    }
-
-    /// `absent_count` is the number of nodes that are not members after the fault.
-    #[inline(never)]
-    pub(crate) fn apply_fault(
+    pub(crate) fn apply_connections(
         &mut self,
         now: Time,
-        fault: &Fault,
-        ended: EndedActivations,
-        absent_count: u32,
+        changed: Range<u32>,
+        connectivity: &Connectivity,
         convergence: &mut Convergence,
     ) {
-        if outages::may_interrupt(fault) {
-            self.note_fault(now);
-        }
-        // This comes only with a cut in the first direction, which reports the changed nodes.
-        self.connectivity.apply_cut(reverse_cut(fault), ended, absent_count);
-        let changed = self.connectivity.apply_cut(as_cut(fault), ended, absent_count);
-        self.apply_connections(now, changed, convergence);
-    }
-
-    fn apply_connections(&mut self, now: Time, changed: std::ops::Range<u32>, convergence: &mut Convergence) {
         self.count_time(now);
         let was_undisturbed = !self.has_cut && self.running_count as usize == self.is_connected.len();
-        let mut has_changed = self.has_cut != self.connectivity.has_cut();
-        self.has_cut = self.connectivity.has_cut();
-        self.running_count = self.connectivity.running_count();
+        let mut has_changed = self.has_cut != connectivity.has_cut();
+        self.has_cut = connectivity.has_cut();
+        self.running_count = connectivity.running_count();
         self.traffic.rest.note_activity(now);
         for node in changed.map(NodeId) {
-            convergence.set_side(node, self.connectivity.side_of(node));
-            let is_connected = self.connectivity.is_connected(node);
+            convergence.set_side(node, connectivity.side_of(node));
+            let is_connected = connectivity.is_connected(node);
             if std::mem::replace(&mut self.is_connected[node.index()], is_connected) == is_connected {
                 continue;
             }
@@ -345,8 +314,7 @@ impl HeadlineMeter {
             self.traffic.change_disturbance(was_undisturbed);
         }
         self.has_lagging_replica = convergence.has_lagging_replica();
-        self.update_observed_lag(now);
-        self.leader.update(now, &self.connectivity);
+        self.update_observed_lag(now, connectivity);
     }
 
     fn settle(&mut self, now: Time, operation: OpId) {
@@ -385,7 +353,7 @@ impl HeadlineMeter {
         }
     }
 
-    fn longest_outage(&self, end: Time, operations: &[OperationOutcome]) -> Option<Outage> {
+    fn longest_outage(&self, end: Time, operations: &[OperationOutcome], leader_losses: &[LeaderLoss]) -> Option<Outage> {
         let considered = operations.iter().zip(&self.notes).filter(|(_, note)| note.is_read != self.tally.has_updates);
         let with_connections = considered.map(|(outcome, note)| {
             (outcome, note.is_at_connected_node || outcome.ended().is_none() && self.is_connected[outcome.to.index()])
@@ -395,25 +363,26 @@ impl HeadlineMeter {
         let is_missed = |loss: &LeaderLoss| {
             loss.until.is_some_and(|until| until.since(loss.from) > outage.length && !attempts.has_request(loss.from, until))
         };
-        Some(Outage { is_coarse: outage.is_coarse || !outage.is_final && self.leader.losses.iter().any(is_missed), ..outage })
+        Some(Outage { is_coarse: outage.is_coarse || !outage.is_final && leader_losses.iter().any(is_missed), ..outage })
     }
 
-    /// `is_quiet` says whether the run has ended because no event was pending.
+    /// The part of the ending that this meter knows.
+    pub(crate) fn state_at_end(&self) -> Ending {
+        let (is_busy, has_disconnected_node) = (self.traffic.is_busy(), self.is_connected.contains(&false));
+        Ending { running_count: self.running_count, is_busy, has_disconnected_node, ..Ending::default() }
+    }
+
     pub(crate) fn finish(
         mut self,
-        end: Time,
-        is_quiet: bool,
-        has_lost_messages: bool,
-        armed_timers: u64,
+        ending: Ending,
         operations: &[OperationOutcome],
+        leaders: &LeaderTracker,
         convergence: &mut Convergence,
     ) -> Headlines {
+        let end = ending.at;
         self.count_time(end);
-        self.leader.losses.retain(|loss| loss.until != Some(loss.from));
-        let (is_busy, has_disconnected_node) = (self.traffic.is_busy(), self.is_connected.contains(&false));
-        let running_count = self.running_count;
-        let ending = Ending { at: end, running_count, is_quiet, is_busy, has_disconnected_node, has_lost_messages, armed_timers };
-        let (traffic, is_busy_at_end) = self.traffic.split(ending);
+        let leader_losses = self.fault_times.first().map_or_else(Vec::new, |first_fault| leaders.losses_from(*first_fault));
+        let (traffic, is_busy_at_end) = self.traffic.split(ending, &self.traffic.periodic_kinds(ending));
         Headlines {
             traffic,
             node_time: self.node_time,
@@ -421,12 +390,15 @@ impl HeadlineMeter {
             busy_time: self.busy_time,
             is_busy_at_end,
             operations: self.tally,
-            outage: self.longest_outage(end, operations),
-            leader_losses: self.leader.losses,
+            outage: self.longest_outage(end, operations, &leader_losses),
+            leader_losses,
             waits: convergence.finish_headline_arrivals(operations, end),
             repairs: self.repair_times,
             connections: self.connections,
             outside_view: None,
+            continuation: None,
+            meter: self.traffic,
+            ending,
         }
     }
 }

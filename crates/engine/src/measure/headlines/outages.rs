@@ -18,6 +18,8 @@ pub struct Outage {
     pub is_final: bool,
     /// Whether the pauses of the clients decide the length, rather than the protocol.
     pub is_coarse: bool,
+    /// The longest that an outage may have lasted. It exceeds `length` if nobody asked for most of that time.
+    pub length_max: Nanos,
 }
 
 #[derive(Clone, Copy)]
@@ -80,7 +82,9 @@ impl Attempts {
             if success.ended >= faults[0] {
                 let count = unserved.iter().take_while(|attempt| attempt.requested < success.requested).count();
                 let outage = outage_before(success, &unserved[..count], last_success, [faults, repairs]);
-                longest = longest.filter(|longest| longest.length >= outage.length).or(Some(outage));
+                let length_max = longest.map_or(0, |longest| longest.length_max).max(outage.length_max);
+                let longer = longest.filter(|longest| longest.length >= outage.length).unwrap_or(outage);
+                longest = Some(Outage { length_max, is_coarse: length_max > longer.length, ..longer });
                 last_success = success.ended;
             }
             unserved = &unserved[unserved.iter().take_while(|attempt| attempt.requested <= success.requested).count()..];
@@ -95,7 +99,7 @@ impl Attempts {
         let length = tried.chain(longest.map(|longest| longest.length)).max()?;
         // A repair may have brought the service back while nobody asked.
         let is_untested = |repair: &Time| unserved.iter().all(|attempt| attempt.requested < *repair && attempt.ended < end);
-        Some(Outage { from, length, is_final: true, is_coarse: repairs.last().is_some_and(is_untested) })
+        Some(Outage { from, length, length_max: length, is_final: true, is_coarse: repairs.last().is_some_and(is_untested) })
     }
 
     /// `unserved` are the updates after the last successful one, and `fault` is the first after its request.
@@ -122,11 +126,21 @@ fn outage_before(success: &Attempt, unserved: &[Attempt], start: Time, changes: 
     };
     let unserved = if unserved.is_empty() || is_service_up() { &[] } else { unserved };
     let from = unserved.first().unwrap_or(success).requested.max(start);
-    let (mut waited_until, mut longest_pause) = (from, 0);
+    let (mut waited_until, mut longest_pause) = (from, from..from);
     for attempt in unserved.iter().chain([success]) {
-        longest_pause = attempt.requested.since(waited_until).max(longest_pause);
+        if attempt.requested.since(waited_until) > longest_pause.end.since(longest_pause.start) {
+            longest_pause = waited_until..attempt.requested;
+        }
         waited_until = waited_until.max(attempt.ended);
     }
-    let length = success.ended.since(from);
-    Outage { from, length, is_final: false, is_coarse: longest_pause > length / 2 }
+    let length_max = success.ended.since(from);
+    let is_coarse = longest_pause.end.since(longest_pause.start) > length_max / 2;
+    // The service may have been back in so long a pause, which then divides the outage.
+    let (before, after) = (longest_pause.start.since(from), success.ended.since(longest_pause.end));
+    let (from, length) = match is_coarse {
+        false => (from, length_max),
+        true if before >= after => (from, before),
+        true => (longest_pause.end, after),
+    };
+    Outage { from, length, length_max, is_final: false, is_coarse }
 }

@@ -10,7 +10,7 @@ const SHARE_DIVISOR: u64 = 10;
 const ROUNDS_SHARE_DIVISOR: u64 = 6;
 const TIMERS_MAX: usize = u64::BITS as usize;
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Rest {
     since: Time,
     planned_end: Time,
@@ -22,7 +22,7 @@ pub(crate) struct Rest {
 }
 
 /// The last use of one timer, by any node.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 struct TimerUse {
     set_at: Time,
     deadline: Time,
@@ -40,7 +40,7 @@ pub(super) struct SlowTimers {
 
 /// The first timer's message in the second half begins a round, and so does each repetition. A rate between two of them does not
 /// depend on where the ends of the half fall.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 struct Rounds {
     sender: NodeId,
     kind: usize,
@@ -49,7 +49,7 @@ struct Rounds {
 }
 
 /// All traffic of each kind before a round.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 struct Mark {
     at: Time,
     totals: Vec<Amount>,

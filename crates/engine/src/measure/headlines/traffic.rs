@@ -94,7 +94,7 @@ pub struct Unobserved {
 }
 
 /// The counts of one kind of message, or those of the forced writes.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 struct Counts {
     is_heartbeat: bool,
     /// No cost includes such a kind.
@@ -142,20 +142,20 @@ impl Counts {
 }
 
 /// The state of a run at its end.
-#[derive(Clone, Copy)]
-pub(super) struct Ending {
-    pub(super) at: Time,
-    pub(super) running_count: u32,
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Ending {
+    pub(crate) at: Time,
+    pub(crate) running_count: u32,
     /// Whether no event was pending.
-    pub(super) is_quiet: bool,
-    pub(super) is_busy: bool,
-    pub(super) has_disconnected_node: bool,
-    pub(super) has_lost_messages: bool,
+    pub(crate) is_quiet: bool,
+    pub(crate) is_busy: bool,
+    pub(crate) has_disconnected_node: bool,
+    pub(crate) has_lost_messages: bool,
     /// A bitmask of the timers that a running node has armed.
-    pub(super) armed_timers: u64,
+    pub(crate) armed_timers: u64,
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct TrafficMeter {
     /// The work of a chain that has none so far.
     unrequested: Work,
@@ -209,6 +209,9 @@ impl TrafficMeter {
     /// The work of the message of this kind, or with `None` of the forced write, with which `chain` ends.
     #[inline(always)]
     pub(crate) fn classify(&self, chain: Chain, kind: Option<usize>) -> Work {
+        if chain.work() == Work::MAINTENANCE {
+            return Work::MAINTENANCE;
+        }
         let inherited = Some(chain.work()).filter(|work| work.is_passed_on() && chain.depth() <= self.depth_max);
         if !kind.is_some_and(|kind| self.kinds[kind].is_heartbeat) {
             return inherited.unwrap_or(self.unrequested);
@@ -281,8 +284,15 @@ impl TrafficMeter {
         }
     }
 
+    /// For each kind, and then for the forced writes, whether it [is periodic](Self::is_periodic).
+    pub(super) fn periodic_kinds(&self, ending: Ending) -> Vec<bool> {
+        let rest = self.rest.length(ending);
+        self.kinds.iter().chain([&self.syncs]).map(|counts| self.is_periodic(counts, rest, ending)).collect()
+    }
+
     /// Also returns whether the nodes were still working at the end.
-    pub(super) fn split(&self, ending: Ending) -> (TrafficSplit, bool) {
+    pub(super) fn split(&self, ending: Ending, periodic_kinds: &[bool]) -> (TrafficSplit, bool) {
+        assert_eq!(periodic_kinds.len(), self.kinds.len() + 1, "all runs of a protocol have the same kinds of message");
         let rest = self.rest.length(ending);
         let (rounds, length) = rest.and_then(|rest| self.rest.whole_rounds(rest)).unwrap_or_default();
         let rest_node_time = u128::from(length) * u128::from(ending.running_count);
@@ -299,7 +309,7 @@ impl TrafficMeter {
         };
         let mut is_sending = rest.is_none() || has_unseen_timer;
         for (index, counts) in self.kinds.iter().chain([&self.syncs]).enumerate() {
-            let is_periodic = self.is_periodic(counts, rest, ending);
+            let is_periodic = periodic_kinds[index];
             let has_rounds = is_periodic && (counts.is_heartbeat || !self.is_quiescent);
             // Work that makes no more progress would otherwise cost the more, the longer the run.
             let is_stuck = is_periodic && rest.is_some() && (ending.is_busy || !has_rounds);
@@ -334,7 +344,7 @@ impl TrafficMeter {
                     split.unobserved.one_round += idle.share(period, ending.at.0);
                 }
                 None => {
-                    split.unobserved.early += counts.of(Work::IDLE);
+                    split.unobserved.early += counts.of(Work::IDLE) + counts.of(Work::MAINTENANCE);
                     split.unobserved.late += counts.of(Work::LATE);
                     split.unobserved.unrequested += counts.of(Work::PENDING_UPDATE) + counts.of(Work::PENDING_READ);
                 }

@@ -97,6 +97,7 @@ fn wrap_effect<A: Embeds<B>, B: Actor>(effect: Effect<B>) -> Option<Effect<A>> {
         Effect::Halt => Effect::Halt,
         Effect::BeginRepeats => Effect::BeginRepeats,
         Effect::EndRepeats => Effect::EndRepeats,
+        Effect::Maintenance => Effect::Maintenance,
         Effect::StandAside => Effect::StandAside,
         Effect::HandOver(successor) => Effect::HandOver(successor),
     })
@@ -110,7 +111,7 @@ impl<A: Actor> Effect<A> {
             Effect::Publish(_) | Effect::Withdraw | Effect::Accept(..) | Effect::Holds(..) | Effect::Supersede(..) => true,
             Effect::Send(..) | Effect::Broadcast(_) | Effect::AddRecipient(_) | Effect::Multicast(_) => false,
             Effect::SetTimer(..) | Effect::CancelTimer(_) | Effect::Append(_) | Effect::Sync => false,
-            Effect::Fact(_) | Effect::Halt => false,
+            Effect::Fact(_) | Effect::Halt | Effect::Maintenance => false,
             Effect::BeginRepeats | Effect::EndRepeats | Effect::StandAside | Effect::HandOver(_) => false,
         }
     }

@@ -66,4 +66,10 @@ impl<A: Actor> Context<'_, A> {
     pub fn hand_over(&mut self, successor: NodeId) {
         self.push(Effect::HandOver(successor));
     }
+
+    /// Counts the further messages and forced writes of this handler, and all that they cause, as idle traffic. Call it for rounds
+    /// that would run without any request, if their kinds of message also do work. It does not change the run.
+    pub fn report_maintenance(&mut self) {
+        self.push(Effect::Maintenance);
+    }
 }

@@ -10,11 +10,12 @@ use crate::base::timers::Slots;
 use crate::config::fault::Fault;
 use crate::config::setup::Setup;
 use crate::config::workload::Access;
-use crate::measure::headlines::{HeadlineMeter, Headlines};
+use crate::measure::headlines::{Ending, HeadlineMeter, Headlines};
 use crate::measure::ledger::Observer;
 use crate::protocol::actor::Actor;
 use crate::world::schedule::Schedule;
 use crate::world::{NodeStatus, World};
+use std::ops::Range;
 
 /// `generated` holds the kinds of the operations that follow the planned ones.
 fn is_read(run: &Setup, generated: &[Access], operation: OpId) -> bool {
@@ -23,11 +24,17 @@ fn is_read(run: &Setup, generated: &[Access], operation: OpId) -> bool {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    pub(super) fn measures_headlines(&self) -> bool {
+        self.run.settings.event_queries.as_ref().is_some_and(|asked| asked.measures_headlines)
+    }
+
+    /// Call this after [`World::start_connectivity`].
     pub(crate) fn start_headlines(&mut self) {
-        if self.run.settings.event_queries.as_ref().is_some_and(|asked| asked.measures_headlines) {
+        if self.measures_headlines() {
             assert!(S::TIMED, "only a simulation measures the headlines");
+            let connectivity = self.connectivity.as_deref().expect("a run with headline measures has a connectivity");
             let kinds = A::message_kinds(&self.options);
-            self.headlines = Some(HeadlineMeter::start(&self.run, kinds, &self.absent, &mut self.convergence));
+            self.headlines = Some(HeadlineMeter::start(&self.run, kinds, connectivity, &mut self.convergence));
         }
     }
 
@@ -45,11 +52,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    /// `reconnected` are the nodes whose connection the event may have changed.
     #[cfg_attr(not(unoptimised), inline(always))]
-    pub(super) fn measure_headlines(&mut self, event: WorldEvent<'_, A>) {
+    pub(super) fn measure_headlines(&mut self, event: WorldEvent<'_, A>, reconnected: Range<u32>) {
         use WorldEvent::*;
         let Some(meter) = self.headlines.as_mut().filter(|_| S::TIMED) else { return };
         let (now, convergence, operations) = (self.now, &mut self.convergence, &self.operations);
+        let connectivity = || self.connectivity.as_deref().expect("a run with headline measures has a connectivity");
         match event {
             Sent(sent) => match sent.content {
                 Content::Message(_, chain) if sent.class.is_some_and(LinkClass::joins_replicas) => {
@@ -66,19 +75,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             SyncRequested { chain, .. } => meter.traffic.count_sync(now, chain.work()),
             Fact(node, fact) => {
-                fact.leadership().into_iter().for_each(|change| meter.change_leadership(now, node, change));
-                fact.observed_state().into_iter().for_each(|(part, value)| meter.observe_state(now, node, part, value));
+                if let Some((part, value)) = fact.observed_state() {
+                    meter.observe_state(now, node, part, value, connectivity());
+                }
             }
-            FaultApplied { changed: Some(fault), ended } => {
-                meter.apply_fault(now, fault, ended, self.absent.len() as u32, convergence);
+            FaultApplied { changed: Some(fault), .. } => {
+                meter.note_fault(now, fault);
+                meter.apply_connections(now, reconnected, connectivity(), convergence);
                 if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) {
                     meter.note_repair(now, convergence);
                 }
             }
-            Status(node, StatusChange::Crash) => meter.crash(now, node, convergence),
-            Status(node, StatusChange::Pause) => meter.pause(now, node, convergence),
-            Status(node, StatusChange::Restart | StatusChange::Resume) => {
-                meter.set_running(now, node, true, convergence);
+            Status(node, change @ (StatusChange::Crash | StatusChange::Pause)) => {
+                meter.note_stop(now, node, matches!(change, StatusChange::Crash));
+                meter.apply_connections(now, reconnected, connectivity(), convergence);
+            }
+            Status(_, StatusChange::Restart | StatusChange::Resume) => {
+                meter.apply_connections(now, reconnected, connectivity(), convergence);
                 meter.note_repair(now, convergence);
             }
             OperationStarted(operation) => {
@@ -86,7 +99,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 meter.start_operation(now, operation, operations.outcomes[operation.index()].to, is_read);
             }
             OperationEnded(operation) => {
-                meter.end_operation(now, operation, &operations.outcomes[operation.index()], convergence)
+                meter.end_operation(now, operation, &operations.outcomes[operation.index()], connectivity(), convergence)
             }
             Reported(..) => meter.update_lag(now, convergence),
             TimerFired(node, timer) => meter.traffic.rest.note_firing(now, node, timer),
@@ -101,13 +114,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let running = self.nodes.iter().filter(|node| node.status == NodeStatus::Up);
         let timers = running.flat_map(|node| node.timers.slots().iter().enumerate());
         let armed_timers = timers.fold(0, |mask, (index, slot)| mask | u64::from(slot.is_armed()) << index);
-        Some(Box::new(meter.finish(
-            end,
-            is_quiet,
-            has_lost_messages,
-            armed_timers,
-            &self.operations.outcomes,
-            &mut self.convergence,
-        )))
+        let ending = Ending { at: end, is_quiet, has_lost_messages, armed_timers, ..meter.state_at_end() };
+        Some(Box::new(meter.finish(ending, &self.operations.outcomes, &self.leaders, &mut self.convergence)))
     }
 }

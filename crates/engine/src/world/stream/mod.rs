@@ -4,6 +4,7 @@
 //! The fast paths for sending and delivering call the counters directly. They are off while any other observer needs messages.
 
 mod checks;
+mod connections;
 mod counters;
 mod gathering;
 mod headlines;
@@ -192,7 +193,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.notify_optional_observers(event);
         }
         self.track_replicas(event);
-        self.measure_headlines(event);
+        let reconnected = self.follow_connections(event);
+        self.measure_headlines(event, reconnected);
         self.check(event);
     }
 

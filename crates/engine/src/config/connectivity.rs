@@ -4,9 +4,11 @@
 //! in proportion to the nodes.
 
 use crate::base::activations::EndedActivations;
-use crate::base::id::NodeId;
+use crate::base::id::{NodeId, NodeSet};
+use crate::config::cuts::{as_cut, dead_links, reverse_cut};
 use crate::config::fault::Fault;
 use crate::config::partitions::Partitions;
+use crate::config::setup::Network;
 use std::ops::Range;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,7 +20,7 @@ enum Group {
 }
 
 #[derive(Clone)]
-pub(super) struct Connectivity {
+pub(crate) struct Connectivity {
     cuts: Partitions,
     is_running: Vec<bool>,
     absent_count: u32,
@@ -51,7 +53,19 @@ fn group_of(links: &[u64], class: usize, inhabited: u64) -> u64 {
 }
 
 impl Connectivity {
-    pub(super) fn new(nodes: u32, absent_count: u32) -> Connectivity {
+    /// `absent` are the nodes that have yet to join.
+    pub(crate) fn at_start(network: &Network, nodes: u32, absent: &NodeSet) -> Connectivity {
+        let mut connectivity = Connectivity::new(nodes, absent.len() as u32);
+        for node in absent.iter() {
+            connectivity.set_running(node, false);
+        }
+        for cut in dead_links(network, nodes) {
+            connectivity.apply_cut(Some(cut), EndedActivations::All);
+        }
+        connectivity
+    }
+
+    pub(crate) fn new(nodes: u32, absent_count: u32) -> Connectivity {
         Connectivity {
             cuts: Partitions::new(nodes as usize),
             is_running: vec![true; nodes as usize],
@@ -63,19 +77,19 @@ impl Connectivity {
         }
     }
 
-    fn nodes(&self) -> Range<u32> {
+    pub(crate) fn nodes(&self) -> Range<u32> {
         0..self.is_running.len() as u32
     }
 
-    pub(super) fn has_cut(&self) -> bool {
+    pub(crate) fn has_cut(&self) -> bool {
         self.cuts.any_active
     }
 
-    pub(super) fn is_running(&self, node: NodeId) -> bool {
+    pub(crate) fn is_running(&self, node: NodeId) -> bool {
         self.is_running[node.index()]
     }
 
-    pub(super) fn is_connected(&self, node: NodeId) -> bool {
+    pub(crate) fn is_connected(&self, node: NodeId) -> bool {
         match self.connected {
             Group::Classes(mask) => self.is_running[node.index()] && mask >> self.cuts.class_of(node) & 1 == 1,
             Group::Alone(alone) => node == alone,
@@ -83,37 +97,38 @@ impl Connectivity {
     }
 
     /// `None` while nothing is cut, because the connected nodes are then the only side.
-    pub(super) fn side_of(&self, node: NodeId) -> Option<u8> {
+    pub(crate) fn side_of(&self, node: NodeId) -> Option<u8> {
         let side = self.sides.get(self.cuts.class_of(node)).copied().flatten();
         side.filter(|_| self.is_running[node.index()])
     }
 
     /// May repeat a side.
-    pub(super) fn sides(&self) -> impl Iterator<Item = u8> {
+    pub(crate) fn sides(&self) -> impl Iterator<Item = u8> {
         self.sides.iter().copied().flatten()
     }
 
-    pub(super) fn running_count(&self) -> u32 {
+    pub(crate) fn running_count(&self) -> u32 {
         self.running_counts.iter().sum()
     }
 
     /// The smallest majority of the members.
-    pub(super) fn majority(&self) -> u32 {
+    pub(crate) fn majority(&self) -> u32 {
         (self.nodes().end - self.absent_count) / 2 + 1
     }
 
-    pub(super) fn reaches(&self, node: NodeId, other: NodeId) -> bool {
+    pub(crate) fn reaches(&self, node: NodeId, other: NodeId) -> bool {
         self.is_running(other) && self.cuts.are_linked(node, other)
     }
 
     /// The number of running nodes that are linked to this running node, and the node itself.
-    pub(super) fn reached_by(&self, node: NodeId) -> u32 {
+    pub(crate) fn reached_by(&self, node: NodeId) -> u32 {
         let class = self.cuts.class_of(node);
         self.running_in(self.links[class]) + u32::from(self.links[class] >> class & 1 == 0)
     }
 
     /// Returns the nodes whose connection may have changed.
-    pub(super) fn set_running(&mut self, node: NodeId, is_running: bool) -> Range<u32> {
+    #[inline(never)]
+    pub(crate) fn set_running(&mut self, node: NodeId, is_running: bool) -> Range<u32> {
         if self.is_running[node.index()] != is_running {
             self.is_running[node.index()] = is_running;
             let count = &mut self.running_counts[self.cuts.class_of(node)];
@@ -122,9 +137,17 @@ impl Connectivity {
         if self.regroup() { self.nodes() } else { node.0..node.0 + 1 }
     }
 
-    /// `cut` is a result of [`crate::cuts::as_cut`]. Returns the nodes whose connection may have changed.
-    pub(super) fn apply_cut(&mut self, cut: Option<Fault>, ended: EndedActivations, absent_count: u32) -> Range<u32> {
+    /// `absent_count` is the number of nodes that are not members after the fault. Returns the nodes whose connection may have changed.
+    #[inline(never)]
+    pub(crate) fn apply_fault(&mut self, fault: &Fault, ended: EndedActivations, absent_count: u32) -> Range<u32> {
         self.absent_count = absent_count;
+        // This comes only with a cut in the first direction, which reports the changed nodes.
+        self.apply_cut(reverse_cut(fault), ended);
+        self.apply_cut(as_cut(fault), ended)
+    }
+
+    /// `cut` is a result of [`as_cut`]. Returns the nodes whose connection may have changed.
+    fn apply_cut(&mut self, cut: Option<Fault>, ended: EndedActivations) -> Range<u32> {
         if !cut.is_some_and(|cut| self.cuts.apply_cut(cut, ended)) {
             return 0..0;
         }
