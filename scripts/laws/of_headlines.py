@@ -9,6 +9,8 @@ from .protocol import Protocol, Trial
 from .values import duration, edited, has_mean, is_apart, shown
 
 FAMILIES = ("epidemic", "commit", "consensus", "crdt", "order")
+#: Their rounds spread the updates, and run without any too. So do those of a CRDT, unless it spreads directly.
+WITH_WORKING_ROUNDS = ("gossip", "scuttlebutt")
 DRAWS = 3
 NODES = 5
 #: The updates of a drawn scenario begin and end at these times, in seconds.
@@ -117,3 +119,22 @@ def all_traffic_counts(protocol: Protocol) -> Iterator[Trial]:
             if more["sent"] >= 1.5 * less["sent"] > 0 and 0 < more["ops.ok"] <= 1.1 * less["ops.ok"]:
                 is_higher = any(more[metric] > less[metric] for metric in ("cost.messages", "idle.messages"))
                 yield Trial("messages", name, not is_higher, shown(less["sent"], more["sent"]))
+
+
+def cost_is_added(protocol: Protocol) -> Iterator[Trial]:
+    """The cost of the updates is what they add to the same run without them, and at most the heartbeats that they displace."""
+    can_spread_directly = any(option["name"] == "spread" for option in protocol.info["options"])
+    if protocol.name in WITH_WORKING_ROUNDS and not can_spread_directly:
+        return
+    for world, _, calm in drawn(protocol):
+        scenario = calm | {"measures": {"beats": "messages(role = heartbeat)"}}
+        if can_spread_directly:
+            scenario["protocol"] = {protocol.name: {"spread": "direct"}}
+        busy = protocol.run(f"{world}-busy", scenario).get("metrics")
+        idle = protocol.run(f"{world}-idle", scenario | {"workload": {}}).get("metrics")
+        if busy and idle and busy["cost.messages"] is not None:
+            cost = busy["cost.messages"] * busy["ops.ok"]
+            added = busy["messages.total"] - idle["messages.total"]
+            displaced = max(idle["beats"] - busy["beats"], 0)
+            is_hit = not 0.9 * added <= cost <= 1.1 * added + displaced
+            yield Trial("cost.messages", f"{world}-busy", is_hit, f"{cost:.0f} for {added} added and {displaced} displaced")

@@ -294,6 +294,9 @@ impl Actor for Replica {
             (Dissemination::Direct, _) => usize::MAX,
             _ => rounds.fanout,
         };
+        if options.dissemination == Dissemination::Direct {
+            ctx.report_maintenance();
+        }
         rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));
         ctx.set_timer(Tick, rounds.interval);
     }

@@ -227,6 +227,7 @@ impl Actor for KademliaNode {
             Timer::Refresh if is_attacker(ctx) => attack::flood(ctx),
             Timer::Refresh => {
                 ctx.set_timer(Timer::Refresh, ctx.options().interval);
+                ctx.report_maintenance();
                 self.start_lookup(ctx, Goal::Bootstrap, self.table.own.key());
             }
             Timer::Rpc => self.handle_timeouts(ctx),

@@ -92,8 +92,10 @@ pub enum Message {
         number: u64,
         id: MessageId,
     },
+    /// The token circulates whether or not anybody broadcasts.
+    #[kind(heartbeat)]
     Token(Token),
-    #[kind("taken")]
+    #[kind("taken", heartbeat)]
     TokenAck(TokenPosition),
     #[kind("token-again", retry)]
     TokenRetransmission(Token),

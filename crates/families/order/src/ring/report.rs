@@ -99,7 +99,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 fn closed_form(run: &RunView<'_, Process>, report: &Report, timeline: &Timeline) -> ClosedForm {
     let rounds = if run.options.sequencing == SequencingMode::MovingSequencer { 2 } else { 1 };
     let messages = f64::from(rounds * (run.job.setup.nodes - 1));
-    let form = ClosedForm::new("broadcast", messages, timeline.durable_at.len() as u64).idle(&["token", "taken"]);
+    let form = ClosedForm::new("broadcast", messages, timeline.durable_at.len() as u64);
     if report.outcome.ledger.by_kind().any(|(kind, counts)| kind.name == "probe" && counts.sent > 0) {
         return form.exceeded_because("processes searched for the token; `token-timeout` must exceed a rotation");
     }
