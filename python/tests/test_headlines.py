@@ -256,6 +256,12 @@ class Headlines(unittest.TestCase):
         sparse = busy | {"workload": {"updates": {"at": "200ms", "from": 0, "count": 5, "every": "200ms"}}}
         self.assertEqual(quorate.run(sparse, protocol=FloodOfCount)["metrics"]["propagation.max"], 0.1)
 
+    def test_propagation_has_no_value_if_concurrent_writes_lose_unseen(self) -> None:
+        for writers, longest in ((0, 0.1), ("all", None)):
+            updates = {"at": "1s", "from": writers, "count": 20, "every": "50ms"}
+            test = scenario(duration="3s", nodes=3, workload={"updates": updates}, network={"latency": "100ms"})
+            self.assertEqual(quorate.run(test, protocol=FloodOfLatest)["metrics"]["propagation.max"], longest)
+
     def test_propagation_has_no_value_if_updates_are_applied_unseen(self) -> None:
         test = scenario(nodes=2, workload={"updates": {"at": "1s", "from": 0}}, measures={"spread": "spread(since = request)"})
         for protocol in (AppliesLast, AnswersBeforeItApplies):

@@ -25,7 +25,16 @@ pub(crate) struct Elements {
     owners: ChunkMap<Element, Option<OpId>>,
     /// The update whose `on_request` is running.
     pub(crate) request: Option<OpId>,
+    /// For each key of a dict, the node whose request has written it last.
+    last_writers: ChunkMap<u64, NodeId>,
+    /// The entries that a request has overwritten, after another node had written the same key.
+    contested: ChunkSet<OpId>,
+    /// The updates that have changed the state of a node without a request.
+    spread: ChunkSet<OpId>,
 }
+
+/// If one update in so many may have arrived unseen, the others say too little about propagation.
+const UNSEEN_SHARE_DIVISOR: u64 = 20;
 
 fn collect(value: &Value, place: u64, found: &mut ChunkSet<Element>) {
     match value {
@@ -61,8 +70,26 @@ impl Elements {
     pub(crate) fn replace(&mut self, node: NodeId, state: &Value) -> Vec<Sighting> {
         let (new, old) = (elements_of(state), self.by_node.remove(&node).unwrap_or_default());
         let sightings = self.sight(new.iter().filter(|element| !old.contains(element)).copied().collect(), &old);
+        self.note_overwrites(node, &sightings, new.iter().filter(|element| !old.contains(element)));
         self.by_node.insert(node, new);
         sightings
+    }
+
+    fn note_overwrites<'e>(&mut self, node: NodeId, sightings: &[Sighting], mut gained: impl Iterator<Item = &'e Element>) {
+        if self.request.is_none() {
+            return self.spread.extend(sightings.iter().map(|(update, _)| *update));
+        }
+        let Some(key) = gained.next().and_then(|element| element.key) else { return };
+        if self.last_writers.insert(key, node).is_some_and(|last| last != node) {
+            self.contested.extend(sightings.iter().filter_map(|(_, overwritten)| *overwritten));
+        }
+    }
+
+    /// A write that loses to a concurrent one changes no state where it arrives. If its own node has overwritten it by then, no
+    /// state ever shows that it has lost. Returns whether that may have happened to a notable share of `update_count` updates.
+    pub(crate) fn hide_lost_writes(&self, update_count: u64) -> bool {
+        let hidden = self.contested.iter().filter(|update| !self.spread.contains(update));
+        hidden.count() as u64 * UNSEEN_SHARE_DIVISOR >= update_count.max(1)
     }
 
     /// Takes what a state that is a set has gained.

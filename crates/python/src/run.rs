@@ -113,7 +113,8 @@ impl Declaration for Python {
 /// Marks the headline measures that depend on what the class has not declared.
 fn limit_headlines(session: &Shared, report: &mut Report) {
     let Some(headlines) = &mut report.outcome.headlines else { return };
-    if headlines.operations.successful_updates > 0 && session.updates.borrow().are_unseen() {
+    let update_count = headlines.operations.successful_updates;
+    if update_count > 0 && (session.updates.borrow().are_unseen() || session.elements.borrow().hide_lost_writes(update_count)) {
         headlines.waits = Some(HeadlineWaits { unseen: Unseen::ALL, ..HeadlineWaits::default() });
     }
 }
