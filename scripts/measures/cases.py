@@ -11,11 +11,11 @@ from typing import Any
 
 from .events import Evaluator
 from .failover import Quorum
-from .headlines import headline_measures
+from .headlines import headline_waits, traffic_measures
 from .metrics import general_metrics
 from .random_measures import RandomMeasures
 from .random_scenarios import Json, draw_scenario
-from .tables import Tables, read_tables
+from .tables import SECOND, Tables, read_tables
 from .traffic import Traffic
 from .values import NEVER, Unknown, Value, agree
 
@@ -37,6 +37,7 @@ WITHOUT_QUORUM = (
     "replicated-lock",
     "ring-election",
 )
+WITH_MAINTENANCE = ("kademlia",)
 WITH_OWN_VOTERS = ("raft-lock", "policy-rollout", "global-coordinator")
 WITH_SILENT_CHANGES = (
     "chained-hotstuff",
@@ -112,8 +113,15 @@ def trace(quorate: str, random: Random, listed: Json, file: Path) -> tuple[Json,
     if original["nodes"] > MAX_NODES:
         raise Unsuitable("too many nodes")
     scenario = draw_scenario(random, original, has_leader(quorate, listed["protocol"]))
+    tables = tables_of(quorate, scenario, file)
+    if not tables.faults:
+        raise Unsuitable("no fault took effect")
+    return scenario, tables
+
+
+def tables_of(quorate: str, scenario: Json, file: Path) -> Tables:
     file.write_text(json.dumps(scenario), encoding="utf-8")
-    folder = file.parent / "events"
+    folder = file.with_name(f"{file.stem}-events")
     try:
         call(quorate, "trace", file, "--to", "csv", "--no-fields", "--out", folder)
     except subprocess.CalledProcessError as error:
@@ -122,10 +130,24 @@ def trace(quorate: str, random: Random, listed: Json, file: Path) -> tuple[Json,
         raise
     if sum(table.stat().st_size for table in folder.iterdir()) > MAX_TABLE_BYTES:
         raise Unsuitable("too many events")
-    tables = read_tables(folder)
-    if not tables.faults:
-        raise Unsuitable("no fault took effect")
-    return scenario, tables
+    return read_tables(folder)
+
+
+def measure_traffic(quorate: str, scenario: Json, report: Json, tables: Tables, file: Path) -> Traffic:
+    """Raises `Unsuitable` if the tables do not determine which traffic is idle."""
+    protocol = tables.run.protocol
+    if protocol in WITH_MAINTENANCE or scenario["protocol"][protocol].get("spread") == "direct":
+        raise Unsuitable("the tables do not show which rounds are maintenance")
+    kinds, is_quiescent = heartbeat_kinds(quorate, protocol), protocols(quorate)[protocol]["quiescent"]
+    end = report["ledger"]["account"]["continued_until"]
+    if end is None:
+        return Traffic(tables, kinds, is_quiescent)
+    if "nemesis" in scenario:
+        raise Unsuitable("a continuation would draw other faults")
+    # Drawn clients always have an `until`.
+    continued = scenario | {"duration": f"{round(end * SECOND)}ns", "until": "duration"}
+    longer = tables_of(quorate, continued, file.with_stem("continued"))
+    return Traffic(tables, kinds, is_quiescent, Traffic(longer, kinds, is_quiescent))
 
 
 def leader_quorum(scenario: Json) -> Quorum | None:
@@ -150,11 +172,9 @@ def leader_quorum(scenario: Json) -> Quorum | None:
     return int(quorum or scenario["nodes"] // 2 + 1)
 
 
-def compare_headlines(
-    scenario: Json, report: Json, evaluator: Evaluator, traffic: Traffic, outcome: Outcome
-) -> None:
+def compare_headlines(scenario: Json, report: Json, evaluator: Evaluator, outcome: Outcome) -> None:
     quorum = leader_quorum(scenario)
-    for metric, value in headline_measures(evaluator, traffic, quorum or "majority").items():
+    for metric, value in headline_waits(evaluator, quorum or "majority").items():
         if quorum is None and metric == "failover.leader":
             continue
         # A commit protocol times its transactions from facts, whose fields the tables lack.
@@ -162,6 +182,11 @@ def compare_headlines(
             continue
         never = report["qualifiers"].get(metric, {}).get("is") == "never"
         outcome.compare(metric, metric, NEVER if never else report["metrics"][metric], value)
+
+
+def compare_traffic(report: Json, traffic: Traffic, outcome: Outcome) -> None:
+    for metric, value in traffic_measures(traffic).items():
+        outcome.compare(metric, metric, report["metrics"][metric], value)
     for purpose, amounts in traffic.purposes().items():
         for unit, amount in amounts.items():
             name = f"purposes.{purpose}"
@@ -186,9 +211,11 @@ def compare(quorate: str, random: Random, listed: Json, file: Path, outcome: Out
     for metric, value in metrics.items():
         outcome.compare(metric, metric, report["metrics"][metric], value)
     evaluator = Evaluator(tables)
-    is_quiescent = protocols(quorate)[protocol]["quiescent"]
-    traffic = Traffic(tables, heartbeat_kinds(quorate, protocol), is_quiescent)
-    compare_headlines(scenario, report, evaluator, traffic, outcome)
+    compare_headlines(scenario, report, evaluator, outcome)
+    try:
+        compare_traffic(report, measure_traffic(quorate, scenario, report, tables, file), outcome)
+    except Unsuitable as reason:
+        outcome.unknown[f"cost and idle traffic: {reason}"] = 1
     for key, measure in measures.items():
         outcome.compare(
             f"{measure.function}()", str(measure), report["metrics"][key], evaluator.value(measure)

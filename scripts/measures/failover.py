@@ -45,7 +45,13 @@ class Service:
         is_local = success.delays == 0 and success.attempts == 1
         if is_local and not spans_both and not any(map(self.is_connected, unserved)):
             unserved = []
-        return success.end_ns - max(start, min(o.at_ns for o in [success, *unserved]))
+        attempts = sorted([*unserved, success], key=lambda o: o.at_ns)
+        start = max(start, attempts[0].at_ns)
+        for position, attempt in enumerate(attempts):
+            waited_until = max([start, *map(self.end_of, attempts[:position])])
+            if 2 * (attempt.at_ns - waited_until) > success.end_ns - start:
+                return int(max(waited_until - start, success.end_ns - attempt.at_ns))
+        return success.end_ns - start
 
     def has_ended_unserved(self) -> bool:
         served = max((o.at_ns for o in self.successes), default=MISSING)

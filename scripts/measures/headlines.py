@@ -43,6 +43,7 @@ def reads_and_remainders(tables: Tables, traffic: Traffic) -> Values:
 
 
 def idle_rate(traffic: Traffic, unit: str) -> Value:
+    traffic = traffic.with_most_rest
     time, idle_time = traffic.node_times()
     if not time:
         return None
@@ -100,13 +101,18 @@ def propagation(evaluator: Evaluator) -> Values:
     }
 
 
-def headline_measures(evaluator: Evaluator, traffic: Traffic, leader_quorum: Quorum) -> Values:
-    tables = evaluator.tables
+def traffic_measures(traffic: Traffic) -> Values:
     return {
-        **costs(tables, traffic),
-        **reads_and_remainders(tables, traffic),
+        **costs(traffic.tables, traffic),
+        **reads_and_remainders(traffic.tables, traffic),
         "idle.messages": idle_rate(traffic, "messages"),
         "idle.bytes": idle_rate(traffic, "bytes"),
+    }
+
+
+def headline_waits(evaluator: Evaluator, leader_quorum: Quorum) -> Values:
+    tables = evaluator.tables
+    return {
         **propagation(evaluator),
         "failover.time": longest(interruptions(tables)),
         "failover.leader": longest(times_without_leader(tables, leader_quorum)),

@@ -59,8 +59,11 @@ def state_changes(tables: Tables) -> list[tuple[int, int]]:
 
 
 class Traffic:
-    def __init__(self, tables: Tables, heartbeats: set[str], is_quiescent: bool) -> None:
-        """`heartbeats` are the kinds of message with that role."""
+    def __init__(
+        self, tables: Tables, heartbeats: set[str], is_quiescent: bool, longer: "Traffic | None" = None
+    ) -> None:
+        """`heartbeats` are the kinds of message with that role. `longer` is the run's continuation."""
+        self.with_most_rest: Traffic = longer or self
         self.tables = tables
         self.heartbeats = heartbeats
         self.is_quiescent = is_quiescent
@@ -70,7 +73,7 @@ class Traffic:
         self.activities = self.find_activities()
         self.rest_from = self.activities[-1][1]
         self.rest = self.find_rest()
-        self.periodic = self.find_periodic_kinds()
+        self.periodic: set[str] = longer.periodic if longer else self.find_periodic_kinds()
         successes = [o.end_seq for o in tables.operations if o.ok and o.is_update]
         self.first_success = min(successes, default=None)
         self.counts: dict[Purpose, Counter[str]] = defaultdict(Counter)

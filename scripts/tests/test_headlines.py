@@ -8,7 +8,7 @@ from support import SCRIPTS  # noqa: F401  (makes `measures` importable)
 # isort: split
 from measures.connectivity import Connectivity
 from measures.events import Evaluator
-from measures.headlines import headline_measures
+from measures.headlines import headline_waits, traffic_measures
 from measures.tables import (
     SECOND,
     Fact,
@@ -36,7 +36,7 @@ def cluster(nodes: int, **rows: Any) -> Tables:
 class Headlines(unittest.TestCase):
     def check(self, tables: Tables, expected: dict[str, float | None]) -> None:
         traffic = Traffic(tables, {"beat"}, is_quiescent=False)
-        values = headline_measures(Evaluator(tables), traffic, leader_quorum="majority")
+        values = headline_waits(Evaluator(tables), leader_quorum="majority") | traffic_measures(traffic)
         self.assertEqual({name: values[name] for name in expected}, expected)
 
     def test_links_connect_through_running_nodes(self) -> None:

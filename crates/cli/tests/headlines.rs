@@ -512,3 +512,76 @@ fn a_fault_just_before_the_end_changes_no_cost_in_silence() {
         }
     }
 }
+
+#[test]
+fn traffic_that_flows_anyway_is_no_cost() {
+    let updates = "workload.updates = { at = '1s', from = 0, count = 10, every = '700ms' }";
+    // One message for each other node; a lookup asks the 20 closest, and each answers.
+    for (keys, expected) in [
+        ("nodes = 5\nprotocol = 'token-ring'", 4.0),
+        ("nodes = 5\nprotocol.g-counter = { spread = 'direct', interval = '20ms' }", 4.0),
+        ("nodes = 5\nprotocol.g-counter = { spread = 'direct', interval = '100ms' }", 4.0),
+        ("nodes = 21\nprotocol.kademlia.interval = '10s'", 40.0),
+    ] {
+        let folder = scenario(&format!("duration = '10s'\n{keys}\n{updates}"));
+        assert_near(plain(&report(&folder, ""), "cost.messages"), expected, 0.05);
+    }
+}
+
+#[test]
+fn a_run_without_rest_is_continued_to_measure_its_idle_traffic() {
+    let booking = TestFolder::new().json(&["run", "course/booking"]);
+    // Once a second, the leader of three nodes sends two heartbeats and gets two answers.
+    assert_near(plain(&booking, "idle.messages"), 4.0 / 3.0, 1e-9);
+    assert!(booking["ledger"]["account"]["continued_until"].is_number());
+
+    let folder = scenario(
+        "duration = '20s'\nnodes = 5\nprotocol = 'raft'\n\
+         faults = [{ at = '3s', for = '1s', partition.isolate = 4 }]\n\
+         workload.updates = { at = '1s', from = 0, count = 50, every = '100ms' }",
+    );
+    let [rested, disturbed] = ["", "--set workload.reads={at='19900ms',from=1}"].map(|flags| report(&folder, flags));
+    assert_eq!(rested["ledger"]["account"]["continued_until"], Value::Null);
+    assert_eq!(plain(&disturbed, "cost.messages"), plain(&rested, "cost.messages"));
+    assert_near(plain(&disturbed, "idle.messages"), 32.0, 0.001);
+}
+
+#[test]
+fn an_update_long_after_the_clients_have_stopped_lengthens_no_outage() {
+    let folder = scenario(
+        "duration = '12s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\n\
+         faults = [{ at = '1900ms', for = '1s', crash = 0 }]\n\
+         workload.clients = [{ at = '1s', until = '2s', every = '20ms', mix.updates = 1, homes = 1, timeout = '50ms' }]\n\
+         workload.updates = { at = '10s', from = 1 }",
+    );
+    // The clients ask for 100 ms after the crash, and wait 50 ms for the last answer.
+    assert!((0.1..=0.15).contains(&metric(&report(&folder, ""), "failover.time")));
+    for (bound, status) in [("10ms", 1), ("1s", 3), ("9s", 0)] {
+        check(&folder.run_line(&format!("run s.toml --set expect.back=failover.time<={bound}")), status, &[]);
+    }
+}
+
+#[test]
+fn all_metrics_of_leaders_follow_one_rule() {
+    let folder = scenario(
+        "duration = '20s'\nnodes = 4\nprotocol = 'bully'\n\
+         faults = [{ at = '5s', for = '20s', partition.isolate = [2, 3] }]",
+    );
+    let report = report(&folder, "");
+    assert!(metric(&report, "failover.leader") > 0.5, "the lower half must wait for its leader timeout");
+    assert_eq!(metric(&report, "leader.recovery"), metric(&report, "failover.leader"));
+    assert_eq!(metric(&report, "leader.changes"), 1.0);
+}
+
+#[test]
+fn a_report_shows_the_changes_of_leader_that_no_fault_explains() {
+    let folder = scenario("duration = '10s'\nnodes = 5\nprotocol.multi-paxos.heartbeat = '100ms'");
+    for (flags, is_shown) in [
+        ("--set network.loss=0.1", true),
+        ("--set network.loss=0.1 --seeds 3", true),
+        ("--set faults=[{at='2s',crash='leader'}]", false),
+        ("--set protocol=token-ring", false),
+    ] {
+        assert_eq!(text(&folder, flags).contains("leader.changes"), is_shown, "{flags}");
+    }
+}

@@ -73,7 +73,8 @@ fn examples_in_the_manual_show_the_actual_output() {
 
 #[test]
 fn evidence_fits_80_columns() {
-    let text = run(&["history", "check", "docs/histories", "--check", "linearizable"]).stdout;
+    let text = run(&["history", "check", "docs/histories", "--check", "linearizable"]).with_status(1);
+    assert!(text.contains("cannot be ordered"), "{text}");
     // Verdicts are never wrapped, however long the path, so that they can be found with grep.
     text.lines().filter(|line| line.starts_with(' ')).for_each(assert_fits_80_columns);
 }

@@ -12,7 +12,7 @@ use quorate_harness::retransmission::ADAPTIVE_RESEND;
 use quorate_run::measure::Unanswered;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
-use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::headlines::{FAILOVER_TIME, is_headline};
 use quorate_scenario::metrics::{Trait, nature_of};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::RIGHT_VARIANT;
@@ -181,6 +181,31 @@ const CORRECTIONS: &[Correction] = &[
             let counts_syncs = inputs(plan, change).iter().any(|name| name.ends_with(".syncs") || name.starts_with("disk."));
             plan.protocol.starts_programs && !plan.options.flag("machines") && (change == Change::Run || counts_syncs)
         },
+    },
+    Correction {
+        name: "one-rule-of-leaders",
+        text: "the metrics leader.* follow the rule of failover.leader for who can lead",
+        after: [0, 1, 8],
+        can_cause: |plan, change| inputs(plan, change).iter().any(|name| name.starts_with("leader.")),
+    },
+    Correction {
+        name: "idle-traffic",
+        text: "a longer run tells idle traffic from work, and tokens, refreshes and rounds of repair are idle",
+        after: [0, 1, 8],
+        can_cause: |plan, change| {
+            let is_of_purpose = |name: &String| ["cost.", "idle.", "other."].iter().any(|group| name.starts_with(group));
+            let is_of_reads = |name: &String| ["reads.messages", "reads.bytes", "reads.syncs"].contains(&name.as_str());
+            let has_token = ["token-ring", "moving-sequencer"].contains(&plan.protocol.name);
+            inputs(plan, change)
+                .iter()
+                .any(|name| is_of_purpose(name) || is_of_reads(name) || has_token && name.starts_with("messages"))
+        },
+    },
+    Correction {
+        name: "pauses-of-clients",
+        text: "a long time in which nobody asks is no outage",
+        after: [0, 1, 8],
+        can_cause: |plan, change| inputs(plan, change).iter().any(|name| name == FAILOVER_TIME),
     },
 ];
 

@@ -10,7 +10,7 @@ pub const LIMITS: [(Limit, &str, &str); 22] = [
     (Limit::LowerBound, "lower-bound", "the run ended first, so this is too low; raise duration, or end the faults"),
     (Limit::LargestSample, "estimate", "the samples may have missed a peak; lower monitoring.interval"),
     (Limit::RarelyIdle, "rarely-idle", "too little rest to tell work from idle traffic; let the run go on after the work"),
-    (Limit::ClientsPaused, "clients-paused", "the pauses of the clients decide this; raise their rate"),
+    (Limit::ClientsPaused, "clients-paused", "too low if the outage outlasted the requests; keep asking until service is back"),
     (Limit::DeclinedUpdates, "declined-updates", "overdrafts and no votes count as unserved; send updates that can commit"),
     (Limit::TooManyOverwrites, "too-many-overwrites", "too many overwrites; name spread(since = request) in [measures]"),
     (

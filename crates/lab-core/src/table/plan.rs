@@ -9,7 +9,8 @@ use crate::table::parse::UnparsedValue;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_run::measure::{Measure, RunRow};
-use quorate_run::run::{Overloaded, RunFailure, run_seed_row};
+use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{Overloaded, RunFailure, run_seed_row_with};
 use quorate_scenario::arithmetic::Quantity;
 use quorate_scenario::expect::Statistic;
 use quorate_scenario::expect::checks::SHARED;
@@ -264,7 +265,8 @@ impl TablePlan {
         if let Some(comparison) = &self.table.comparison {
             return comparison.run(&scenario.plan, job);
         }
-        let mut result = run_seed_row(&scenario.plan, job.seed)?;
+        let wanted = WantedMetrics::for_verdicts_and(&scenario.plan, &Vec::from_iter(scenario.metrics.iter().copied()));
+        let mut result = run_seed_row_with(&scenario.plan, job.seed, &wanted)?;
         if !self.bugs.is_empty() {
             self.reduce_to_verdict(job, &mut result);
         }

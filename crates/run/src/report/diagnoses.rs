@@ -29,6 +29,8 @@ pub(super) fn account_json(outcome: &Outcome) -> Value {
         closed_form.map(|form| json!({ "unit": form.unit, "units": form.units, "messages_per_unit": form.messages_per_unit }));
     let mut account = json!({ "own": own, "idle": idle, "after_loss": retries.after_loss, "needless": retries.needless(), "closed_form": form });
     account["purposes"] = outcome.headlines.as_ref().map(|headlines| purposes_json(&headlines.traffic)).into();
+    let continuation = outcome.headlines.as_ref().and_then(|headlines| headlines.continuation.as_ref());
+    account["continued_until"] = continuation.map(|longer| quorate_engine::time::seconds(longer.end().0)).into();
     account
 }
 

@@ -101,6 +101,10 @@ impl RunReport<'_> {
         let listed = self.metric(name)?;
         let possible = self.marks_of(name).into_iter().filter_map(|mark| match (mark, statistic_of(name)) {
             (Omission::Limit(Limit::LowerBound), _) => Some(f64::INFINITY),
+            (Omission::Limit(Limit::ClientsPaused), _) if name == FAILOVER_TIME => {
+                let outage = self.outcome.headlines.as_ref()?.outage?;
+                (outage.length_max > outage.length).then(|| seconds(outage.length_max))
+            }
             (Omission::UnfinishedWaits { count, total, .. }, Statistic::Quantile(quantile))
                 if quantile.rank(total) + count <= total =>
             {

@@ -124,6 +124,17 @@ impl<'r> HeadlineRun<'r> {
         self.is_deaf && self.work().0.messages == 0
     }
 
+    /// The run's continuation, if it has one.
+    fn with_most_rest(&self) -> &'r Headlines {
+        self.data.continuation.as_deref().unwrap_or(self.data)
+    }
+
+    /// Whether more rest would make the idle rate or the cost certain.
+    pub(super) fn lacks_rest(&self) -> bool {
+        let is_vague = |name| self.value(name).omissions().any(|omission| omission == Omission::Limit(Limit::RarelyIdle));
+        [IDLE_MESSAGES, IDLE_BYTES, COST_MESSAGES, COST_BYTES, COST_SYNCS].into_iter().any(is_vague)
+    }
+
     fn cost(&self, part: fn(Amount) -> u64) -> HeadlineValue {
         let ((work, count), traffic) = (self.work(), &self.data.traffic);
         if count == 0 {
@@ -133,12 +144,14 @@ impl<'r> HeadlineRun<'r> {
         let since_last_request = self.end.since(self.data.operations.last_request.unwrap_or(Time::ZERO));
         let is_unfinished = self.data.is_busy_at_end && since_last_request >= self.data.busy_time / NOTABLE_SHARE_DIVISOR;
         let timed = part(traffic.unrequested + traffic.idle - traffic.heartbeats);
+        let at_rest = &self.with_most_rest().traffic;
         let may_be_work = is_notable(part(traffic.unobserved.late)) && self.estimate_idle_rate(part).1;
         let may_be_retries = traffic.may_be_stuck && is_notable(part(traffic.unrequested));
-        let may_be_idle = may_be_retries || is_notable(part(traffic.possible_rounds_as_work));
+        let may_be_idle = may_be_retries || is_notable(part(at_rest.possible_rounds_as_work));
         let is_left_to_timers =
             part(traffic.unrequested) > 0 && !is_notable(part(work).saturating_sub(part(traffic.unrequested)));
-        let may_go_on = traffic.has_unseen_timer && is_left_to_timers;
+        let has_gone_on = is_notable(part(at_rest.updates).saturating_sub(part(traffic.updates)));
+        let may_go_on = traffic.has_unseen_timer && is_left_to_timers && (at_rest.has_unseen_timer || has_gone_on);
         let limits = [
             (is_unfinished || self.has_not_begun(), Limit::LowerBound),
             (may_be_work || may_be_idle || may_go_on, Limit::RarelyIdle),
@@ -172,20 +185,16 @@ impl<'r> HeadlineRun<'r> {
         (part(self.outside_costs()) as f64 - steady).max(0.0)
     }
 
-    /// An amount for each running node and second of the whole run.
-    pub(crate) fn rate(&self, amount: u64) -> f64 {
-        per_second(amount, self.data.node_time)
-    }
-
     /// The idle rate of the kinds that the rest does not show, and whether it is vague. Heartbeats go on during work. Other periodic
     /// traffic turns into work then, and so counts against the idle time alone.
     fn estimate_idle_rate(&self, part: fn(Amount) -> u64) -> (f64, bool) {
-        let Headlines { traffic, node_time, idle_node_time, .. } = self.data;
+        let Headlines { traffic, node_time, idle_node_time, .. } = self.with_most_rest();
+        let rate_of = |amount: Amount| per_second(part(amount), *node_time);
         let Unobserved { always_idle, one_round, early, late, unrequested } = traffic.unobserved;
         let at_rest = per_second(part(traffic.at_rest), traffic.rest_node_time);
-        let certain = at_rest + self.rate(part(always_idle));
+        let certain = at_rest + rate_of(always_idle);
         // What happens only once, like the first election, must not be spread over a short idle time.
-        let overall = self.rate(part(early + late + unrequested));
+        let overall = rate_of(early + late + unrequested);
         let is_rarely_idle = *idle_node_time * IDLE_SHARE_DIVISOR < *node_time;
         let while_idle = (!is_rarely_idle).then(|| per_second(part(early + late), *idle_node_time));
         let estimated = while_idle.map_or(overall, |rate| rate.min(overall));
@@ -194,7 +203,7 @@ impl<'r> HeadlineRun<'r> {
         let doubt = while_idle.map_or(overall, |rate| (rate - overall).abs().min(estimated));
         // What began only with the work may be its tail.
         let doubt = if part(early) == 0 { doubt.max(estimated) } else { doubt };
-        let doubt = doubt + self.rate(part(one_round + traffic.possible_rounds));
+        let doubt = doubt + rate_of(one_round + traffic.possible_rounds);
         // An average over the whole run includes the time of a fault, in which the nodes send more or less.
         let doubt = if self.has_fault { doubt.max(rate - at_rest) } else { doubt };
         let may_have_traffic = overall > 0.0 || traffic.may_hide_rounds || traffic.may_be_stuck;

@@ -220,6 +220,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "availability.minority" => sides().minority.availability(),
         "leader.longest_gap" => Some(seconds(outcome.leaderless.longest)),
         "leader.total_gap" => Some(seconds(outcome.leaderless.total)),
+        "leader.changes" => count(outcome.takeover_count),
         "leader.recovery" => outcome.leaderless.recovery.map(seconds),
         "events.total" => count(outcome.events),
         "updates.lost" if convergence.missing == 0 && has_reused_update_id(outcome) => None,

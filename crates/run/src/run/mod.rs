@@ -246,6 +246,9 @@ fn measure_run<'p>(
         reruns::withdraw_premature_violations(plan, &job, &mut report);
         expected_checks::judge_by_repeating(plan, &job, &mut report);
         meter_final_window(plan, &job, &mut report)?;
+        if wanted.has_traffic_by_purpose(plan) {
+            reruns::measure_idle_traffic(plan, &job, &mut report.outcome);
+        }
     }
     let history =
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });

@@ -9,6 +9,7 @@
 //! is chosen among those armed at the end of the run, and the durations that the scenario sets in options.
 
 mod lasting_faults;
+mod rest;
 mod stranded;
 
 use super::{answered, answered_operations, has_expectation_on, run_with_checks};
@@ -28,6 +29,7 @@ use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_scenario::expect::checks::ANSWERED;
 use quorate_scenario::plan::Plan;
+pub(super) use rest::measure_idle_traffic;
 
 /// No later event undoes a violation of these checks.
 const SAFETY_CHECKS: [CheckInfo; 5] =
@@ -176,17 +178,23 @@ pub fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Nanos {
 
 /// Repeats the run with a quiet period at its end, in which no disk fills. Returns `None` if that run cannot be completed.
 fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos) -> Option<Report> {
-    let duration = job.setup.duration.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
-    let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
-    setup.settings.withholds_freed_records |= job.setup.verify;
-    // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
-    setup.settings.unlimited_disks_from = Some(Time(job.setup.duration));
-    for population in &mut setup.populations {
-        population.until = population.until.min(Time(job.setup.duration));
-    }
+    let setup = setup_with_quiet_period(job, Time(job.setup.duration), quiet)?;
     let report =
         run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
     report.outcome.cut_short.is_none().then_some(report)
+}
+
+/// The job's setup, with clients that stop at `end`, and a quiet period after that. `None` if time would overflow.
+fn setup_with_quiet_period(job: &Job<'_>, end: Time, quiet: Nanos) -> Option<Setup> {
+    let duration = end.0.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
+    let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
+    setup.settings.withholds_freed_records |= job.setup.verify;
+    // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
+    setup.settings.unlimited_disks_from = Some(end);
+    for population in &mut setup.populations {
+        population.until = population.until.min(end);
+    }
+    Some(setup)
 }
 
 fn disk_proviso(job: &Job<'_>) -> &'static str {

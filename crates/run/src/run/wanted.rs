@@ -34,14 +34,26 @@ pub enum WantedMetrics {
 impl WantedMetrics {
     /// What it takes to judge and to explain the plan's expectations.
     pub fn for_verdicts(plan: &Plan) -> WantedMetrics {
+        WantedMetrics::for_verdicts_and(plan, &[])
+    }
+
+    /// Likewise, with the metrics `names`.
+    pub fn for_verdicts_and(plan: &Plan, names: &[&str]) -> WantedMetrics {
         let bounded = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
         let derived = plan.derived_metrics.iter().flat_map(|derived| derived.formula.inputs());
         let inputs = bounded.chain(derived).chain(plan.slices.iter().flat_map(MetricRef::inputs));
 
-        let groups: Vec<&str> = inputs.filter_map(|input| input.source_name()).map(group_of).collect();
+        let groups: Vec<&str> =
+            inputs.filter_map(|input| input.source_name()).chain(names.iter().copied()).map(group_of).collect();
         let is_own = |name: &str| plan.protocol.metrics.iter().any(|own| own.name == name);
         let is_wanted = |name: &str| BESIDE_VERDICTS.contains(&name) || groups.contains(&group_of(name)) || is_own(name);
         WantedMetrics::Some(metrics::for_protocol(plan.protocol.0).map(|metric| is_wanted(metric.name)).collect())
+    }
+
+    /// Whether a wanted metric depends on which traffic is idle, which may take a longer run to tell.
+    pub(super) fn has_traffic_by_purpose(&self, plan: &Plan) -> bool {
+        let mut metrics = metrics::for_protocol(plan.protocol.0).enumerate();
+        metrics.any(|(index, metric)| self.includes(index) && ["cost", "idle", "other"].contains(&group_of(metric.name)))
     }
 
     pub(super) fn includes(&self, index: usize) -> bool {

@@ -134,4 +134,5 @@ declare! {
     [] seconds("leader.total_gap", "Total time without a leader, including the time before the first one"),
     [Censored] seconds("leader.recovery",
         "Time from the last loss of a leader (by a crash, pause, partition, resignation or lost quorum) until there was a leader again; 0 if no leader was lost. leader.longest_gap also covers earlier losses"),
+    [] count("leader.changes", "Times that another node became the leader. A leadership that rotates by design counts only if a turn is missed"),
 }

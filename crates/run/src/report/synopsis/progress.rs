@@ -116,9 +116,9 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
     let may_end = |doubt: &Doubt| outcome.stopped != StopReason::Quiet && longest >= Some(outcome.end().since(doubt.since));
     let blocked =
         Vec::from_iter(open.iter().copied().filter(|doubt| can_block && is_overdue(outcome, doubt.since) && !may_end(doubt)));
+    let nodes_of = |doubts: &[&Doubt]| NodeSet::from_iter(doubts.iter().map(|doubt| doubt.node));
     let state = |grade, doubts: &[&Doubt], verbs: [&str; 2], rest: &str| {
-        let count = NodeSet::from_iter(doubts.iter().map(|doubt| doubt.node)).len();
-        let text = format!("{} {}{rest}", count_with_noun(count, "participant"), verbs[usize::from(count > 1)]);
+        let text = format!("{}{rest}", nodes_with_verb(&nodes_of(doubts), verbs));
         Some(Statement::new(grade, text, doubts.iter().map(|doubt| doubt.since).min()))
     };
     if !blocked.is_empty() {
@@ -127,7 +127,7 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
             false => ["is in doubt", "are in doubt"],
         };
         let since = blocked.iter().map(|doubt| doubt.since).min();
-        return state(Grade::Failed, &blocked, verbs, &blame_lasting_faults(outcome, " while ", &NodeSet::default(), since));
+        return state(Grade::Failed, &blocked, verbs, &blame_lasting_faults(outcome, " while ", &nodes_of(&blocked), since));
     }
     if !open.is_empty() {
         return state(Grade::Limited, &open, ["is", "are"], " still in doubt when the run ends");
@@ -140,7 +140,7 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
 /// `names_faults` is false if another clause does.
 fn describe_leader(outcome: &Outcome, names_faults: bool) -> Option<Statement> {
     let last_loss = outcome.headlines.as_ref().and_then(|headlines| headlines.leader_losses.last());
-    if let Some(loss) = last_loss.filter(|loss| loss.until.is_none() && outcome.leaderless.recovery.is_none()) {
+    if let Some(loss) = last_loss.filter(|loss| loss.until.is_none()) {
         let grade = if is_overdue(outcome, loss.from) { Grade::Failed } else { Grade::Limited };
         let fault =
             if names_faults { blame_lasting_faults(outcome, "; ", &NodeSet::default(), Some(loss.from)) } else { String::new() };

@@ -2,6 +2,8 @@
 //! metrics that are informative for this run.
 
 use crate::report::parts::PartTables;
+use quorate_engine::fault::ScheduledFault;
+use quorate_harness::job::ClientOperation;
 use quorate_scenario::expect::MetricRef;
 use quorate_scenario::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
@@ -47,6 +49,7 @@ const HEADLINES_FIRST: [&str; 8] = [
     IDLE_MESSAGES,
     "op.latency_p99",
 ];
+const LEADER_CHANGES: &str = "leader.changes";
 const TOTALS: [&str; 5] = ["leader.longest_gap", "messages.total", "bytes.total", "messages.per_node_max", "disk.forced_writes"];
 
 /// Selects the metrics to show, protocol-specific ones first. Skips those of `parts` unless an expectation refers to them.
@@ -99,7 +102,9 @@ pub(super) fn key_metrics(
         CommonMetrics::Headlines if value_of(COST_MESSAGES).is_some() => HEADLINES_FIRST.to_vec(),
         CommonMetrics::Headlines => [&HEADLINES_FIRST[..], &TOTALS].concat(),
     };
-    let by_importance = candidates.iter().filter_map(|name| {
+    let is_unstable =
+        value_of(LEADER_CHANGES).zip(explained_leader_changes(plan)).is_some_and(|(changes, explained)| changes > explained);
+    let by_importance = is_unstable.then_some(&LEADER_CHANGES).into_iter().chain(&candidates).filter_map(|name| {
         let metric =
             COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
         Some((*name, Unit::of_metric(metric)))
@@ -122,6 +127,14 @@ pub(super) fn key_metrics(
     }
     common_metrics.truncate(METRICS_MAX - protocol_metrics.len());
     protocol_metrics.into_iter().chain(common_metrics).collect()
+}
+
+/// Each fault, repair and command of an operator may change the leader once. `None` if the plan does not bound their number.
+fn explained_leader_changes(plan: &Plan) -> Option<f64> {
+    let recurs = |fault: &ScheduledFault| fault.trigger.as_ref().is_some_and(|trigger| trigger.occurrence.is_none());
+    let commands = plan.workload.iter().filter(|operation| matches!(operation.ask, ClientOperation::Administer(_)));
+    let count = plan.timeline.len() + plan.network.changes.len() + plan.settings.steps.len() + commands.count();
+    (plan.nemesis.is_none() && !plan.timeline.iter().any(recurs)).then_some(count as f64)
 }
 
 /// The headline measures say most of what there is to say about built-in replication.
