@@ -585,3 +585,14 @@ fn a_report_shows_the_changes_of_leader_that_no_fault_explains() {
         assert_eq!(text(&folder, flags).contains("leader.changes"), is_shown, "{flags}");
     }
 }
+
+#[test]
+fn a_process_that_was_cut_off_rejoins_a_busy_ring() {
+    let folder = scenario(
+        "duration = '10s'\nnodes = 5\nprotocol = 'token-ring'\nfaults = [{ at = '2s', for = '2s', partition.isolate = 4 }]\n\
+         workload.updates = { at = '1s', from = 0, count = 30, every = '250ms' }",
+    );
+    for flags in ["--seed 1", "--seed 2", "--set protocol=moving-sequencer"] {
+        assert!(metric(&report(&folder, flags), "catchup.time") < 1.0, "{flags}: a token-timeout is 1 s");
+    }
+}

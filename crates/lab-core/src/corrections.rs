@@ -195,11 +195,16 @@ const CORRECTIONS: &[Correction] = &[
         can_cause: |plan, change| {
             let is_of_purpose = |name: &String| ["cost.", "idle.", "other."].iter().any(|group| name.starts_with(group));
             let is_of_reads = |name: &String| ["reads.messages", "reads.bytes", "reads.syncs"].contains(&name.as_str());
-            let has_token = ["token-ring", "moving-sequencer"].contains(&plan.protocol.name);
             inputs(plan, change)
                 .iter()
-                .any(|name| is_of_purpose(name) || is_of_reads(name) || has_token && name.starts_with("messages"))
+                .any(|name| is_of_purpose(name) || is_of_reads(name) || has_token(plan) && name.starts_with("messages"))
         },
+    },
+    Correction {
+        name: "ring-rejoins",
+        text: "a process that the token skips asks to rejoin the ring, although it hears the others' broadcasts",
+        after: [0, 1, 8],
+        can_cause: |plan, change| change == Change::Run && has_token(plan),
     },
     Correction {
         name: "pauses-of-clients",
@@ -261,6 +266,10 @@ fn may_be_cut_short(plan: &Plan, metric: &str) -> bool {
 fn bounds_latency(plan: &Plan, claim: &Claim) -> bool {
     let is_latency = |input: &MetricRef| Unanswered::affects_in(Some(plan.protocol.0), &input.name);
     claim.pools_latencies() || claim.inputs().iter().any(is_latency)
+}
+
+fn has_token(plan: &Plan) -> bool {
+    ["token-ring", "moving-sequencer"].contains(&plan.protocol.name)
 }
 
 /// Random faults, changes of links and faults of single messages count as faults of every kind.

@@ -52,7 +52,7 @@ impl Process {
             return false;
         }
         self.adopt_epoch(ctx, position.epoch);
-        self.observe_token(ctx, position);
+        self.hear_of_token(ctx, position);
         self.total_order.mark_stable(position.epoch, stable_upto);
         true
     }

@@ -52,6 +52,19 @@ impl Process {
         self.reset_token_timeout(ctx);
     }
 
+    /// Like [`Process::observe_token`], for a position in another process's broadcast. A process that the token skips keeps its
+    /// timeout and its probe, which lead to a `Join`. Steady broadcasts would otherwise keep it out of the ring for ever.
+    pub(super) fn hear_of_token(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
+        let last_visit = self.last_received_position.filter(|visit| visit.epoch == position.epoch).map_or(0, |visit| visit.hop);
+        // A rotation has at most one hop for each process.
+        let is_skipped = position.hop > last_visit + u64::from(ctx.nodes());
+        if is_skipped {
+            self.last_seen_position = self.last_seen_position.max(position);
+        } else {
+            self.observe_token(ctx, position);
+        }
+    }
+
     /// Restarts the token-loss timeout and cancels the scheduled regeneration attempt.
     pub(super) fn reset_token_timeout(&mut self, ctx: &mut Ctx<'_>) {
         ctx.set_timer(Timer::TokenTimeout, ctx.options().token_timeout);
