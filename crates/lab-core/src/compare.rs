@@ -12,10 +12,13 @@ pub mod sides;
 pub mod stored;
 pub mod verdict;
 
+use paired_test::{contrast_of, with_enough_pairs};
 use quorate_harness::registry::Registry;
+use quorate_scenario::expect::Statistic;
 use quorate_scenario::metrics::{self, Direction, Unit};
 use quorate_scenario::numbers::format_value;
-use quorate_scenario::statistics::{Interval, Moments, Support, hoeffding_interval, is_binary, mean, share_interval};
+use quorate_scenario::statistics::paired::Contrast;
+use quorate_scenario::statistics::{Interval, Moments, share_interval};
 use serde_json::{Value, json};
 
 /// The joint confidence level of all intervals.
@@ -71,9 +74,9 @@ pub struct MetricComparison {
     pub name: String,
     pub unit: Unit,
     pub pairs: u64,
-    /// The means before and after; `None` without pairs.
+    /// The statistic before and after, by default the mean; `None` without pairs.
     pub means: Option<(f64, f64)>,
-    /// The confidence interval of the mean difference, after minus before.
+    /// The confidence interval of the difference, after minus before.
     pub change: Interval,
     /// Number of seeds that have a value only before the change.
     pub lost: u64,
@@ -97,6 +100,7 @@ struct Compared<'a> {
     unit: Option<Unit>,
     direction: Direction,
     is_censored: bool,
+    statistic: Statistic,
 }
 
 impl ComparisonRules {
@@ -106,7 +110,8 @@ impl ComparisonRules {
     /// If the lists have different lengths.
     pub fn compare(&self, name: &str, before: &[Option<f64>], after: &[Option<f64>]) -> MetricComparison {
         let (unit, direction) = (metrics::unit_of(self.registry.iter(), name), self.direction(name, metrics::direction(name)));
-        self.compare_values(Compared { name, unit, direction, is_censored: metrics::is_censored(name) }, [before, after], None)
+        let metric = Compared { name, unit, direction, is_censored: metrics::is_censored(name), statistic: Statistic::Mean };
+        self.compare_values(metric, [before, after], None)
     }
 
     /// The level of each interval.
@@ -114,36 +119,30 @@ impl ComparisonRules {
         1.0 - (1.0 - LEVEL) / self.test_count.max(1) as f64
     }
 
-    /// Compares the means, unless `statistic` has the two values of another statistic and the interval of its change.
+    /// Compares the statistic over the pairs, as the gate does. `pooled` takes its place for a statistic over operations.
     fn compare_values(
         &self,
         metric: Compared<'_>,
         [before, after]: [&[Option<f64>]; 2],
-        statistic: Option<((f64, f64), Interval)>,
+        pooled: Option<Contrast>,
     ) -> MetricComparison {
-        let Compared { name, unit, direction, is_censored } = metric;
+        let Compared { name, unit, direction, is_censored, statistic } = metric;
         assert_eq!(before.len(), after.len(), "both lists must have one entry per run");
-        let pairs: Vec<(f64, f64)> =
-            before.iter().zip(after).filter_map(|(before, after)| Some(((*before)?, (*after)?))).collect();
+        let pairs: Vec<[f64; 2]> = before.iter().zip(after).filter_map(|(before, after)| Some([(*before)?, (*after)?])).collect();
         let count_only_in = |values: &[Option<f64>], others: &[Option<f64>]| {
             values.iter().zip(others).filter(|(value, other)| value.is_some() && other.is_none()).count() as u64
         };
         let (lost, gained) = (count_only_in(before, after), count_only_in(after, before));
-        let differences: Vec<f64> = pairs.iter().map(|(before, after)| after - before).collect();
+        let differences: Vec<f64> = pairs.iter().map(|[before, after]| after - before).collect();
         let level = self.level();
-        let means = (!pairs.is_empty()).then(|| {
-            let mean_of = |value_of: fn(&(f64, f64)) -> f64| mean(&pairs.iter().map(value_of).collect::<Vec<_>>());
-            (mean_of(|(before, _)| *before), mean_of(|(_, after)| *after))
-        });
-        let is_share = match unit {
-            Some(unit) => unit == Unit::Ratio,
-            // The pseudo-metric that is 1 for a failed run and 0 otherwise is not in the registry.
-            None => pairs.iter().all(|(before, after)| is_binary(*before) && is_binary(*after)),
-        };
-        let change =
-            if pairs.is_empty() { Interval::UNBOUNDED } else { interval_of_change(&pairs, &differences, is_share, level) };
-        let (means, change) = statistic.map_or((means, change), |(values, change)| (Some(values), change));
-        let is_unchanged = statistic.is_none_or(|((before, after), _)| before == after);
+        let contrast = pooled.or_else(|| (!pairs.is_empty()).then(|| contrast_of(statistic, &pairs, level)));
+        let is_mean_of_amounts = matches!(contrast, Some(Contrast::Means { .. }));
+        let contrast = contrast.map(|contrast| with_enough_pairs(contrast, pairs.len() as u64, level));
+        let means = contrast.as_ref().map(|contrast| <(f64, f64)>::from(contrast.values()));
+        // The extremes of two samples nearly always differ, so no confidence can be claimed for their change.
+        let is_extreme = matches!(statistic, Statistic::Min | Statistic::Max);
+        let change = contrast.filter(|_| !is_extreme).map_or(Interval::UNBOUNDED, |contrast| contrast.interval(1.0));
+        let is_unchanged = means.is_none_or(|(before, after)| before == after);
         let value_finding = match means {
             _ if is_unchanged && differences.iter().all(|difference| *difference == 0.0) => Finding::Identical,
             Some((before, _)) => classify_change(direction, change, self.margin * before.abs()),
@@ -167,11 +166,9 @@ impl ComparisonRules {
             change,
             lost,
             gained,
-            pairs_needed: if differences.len() > 1 && !is_share && statistic.is_none() {
-                Moments::of(&differences).values_needed()
-            } else {
-                None
-            },
+            pairs_needed: (differences.len() > 1 && is_mean_of_amounts)
+                .then(|| Moments::of(&differences).values_needed())
+                .flatten(),
             finding: value_finding.max(presence_finding),
         }
     }
@@ -201,46 +198,6 @@ fn classify_change(direction: Direction, change: Interval, margin: f64) -> Findi
         (.., true) => Finding::Better,
         _ => Finding::NotSignificant,
     }
-}
-
-/// Computes the confidence interval of the mean difference, choosing the method by the distribution of the values.
-fn interval_of_change(pairs: &[(f64, f64)], differences: &[f64], is_share: bool, level: f64) -> Interval {
-    let (moments, count) = (Moments::of(differences), differences.len() as u64);
-    if is_share && pairs.iter().all(|(before, after)| is_binary(*before) && is_binary(*after)) {
-        return interval_of_binary_change(differences, level);
-    }
-    let is_skewed_or_constant = moments.all_equal() || moments.values_needed().is_some();
-    if is_share && count > 1 && is_skewed_or_constant && moments.min >= -1.0 && moments.max <= 1.0 {
-        // Hoeffding's bound needs values in [0, 1], so rescale the differences from [-1, 1] and back.
-        let Interval { low, high } = hoeffding_interval((moments.mean + 1.0) / 2.0, count, level);
-        return Interval { low: 2.0 * low - 1.0, high: 2.0 * high - 1.0 };
-    }
-    // If all pairs differ by the same amount, the variance is 0. Accept that amount as exact once there are enough pairs to show
-    // that it applies to a majority of seeds.
-    if moments.all_equal() && share_interval(count, count, level).low > 0.5 {
-        return Interval { low: moments.min, high: moments.max };
-    }
-    moments.interval(Support::Real, level)
-}
-
-/// Computes the interval for metrics that are 0 or 1. Combines two exact intervals: the share of pairs that differ, and the share
-/// of differing pairs that increased. Each gets half of the error probability (Bonferroni).
-fn interval_of_binary_change(differences: &[f64], level: f64) -> Interval {
-    let count_if = |condition: fn(f64) -> bool| differences.iter().filter(|change| condition(**change)).count() as u64;
-    let (increased, changed) = (count_if(|change| change > 0.0), count_if(|change| change != 0.0));
-    let level = 1.0 - (1.0 - level) / 2.0;
-    let differing_share = share_interval(changed, differences.len() as u64, level);
-    if changed == 0 {
-        return Interval { low: -differing_share.high, high: differing_share.high };
-    }
-    let increasing_share = share_interval(increased, changed, level);
-    // The mean change is the balance of increases over decreases (-1 to 1) times the share of differing pairs. To be
-    // conservative, use the largest share for a bound that points away from 0, and the smallest share otherwise.
-    let scale_bound = |balance: f64, points_away_from_zero: bool| {
-        balance * if points_away_from_zero { differing_share.high } else { differing_share.low }
-    };
-    let (low, high) = (2.0 * increasing_share.low - 1.0, 2.0 * increasing_share.high - 1.0);
-    Interval { low: scale_bound(low, low < 0.0), high: scale_bound(high, high > 0.0) }
 }
 
 impl MetricComparison {

@@ -13,6 +13,7 @@ use quorate_scenario::omissions::Omission;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::reading::Reading;
 use quorate_scenario::statistics::Interval;
+use quorate_scenario::statistics::paired::{Contrast, Side};
 use std::sync::Arc;
 
 /// A measure, and the stored values that it needs of each run.
@@ -91,11 +92,13 @@ impl MeasuredRuns {
         self.value(index).is_none() || self.measure.lacks_input(&self.runs[index])
     }
 
-    /// The statistic over the runs with these indices, and its interval.
-    pub(super) fn estimate(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<(f64, Interval)> {
+    /// The statistic over the runs with these indices, and its interval. An extreme is about just these runs.
+    pub(super) fn side(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<Side> {
         let statistics =
             self.set_of(indices, Some(MissingRule::Omitted)).statistics_by_rule(0, Rigour::decisive(level)).expect(NO_IO);
-        Some((statistics.value?, statistics.interval.unwrap_or(Interval::UNBOUNDED)))
+        let (value, interval) = (statistics.value?, statistics.interval.unwrap_or(Interval::UNBOUNDED));
+        let is_extreme = matches!(self.measure.statistic(), Statistic::Min | Statistic::Max);
+        Some(if is_extreme { Side::exact(value) } else { Side { value, interval } })
     }
 
     fn set_of(&self, indices: impl Iterator<Item = usize>, rule: Option<MissingRule>) -> RunSet<'static> {
@@ -160,21 +163,18 @@ impl MeasuredRuns {
             ));
         }
         let values = [0, 1].map(|side| pairs.iter().map(|pair| sides[side].value(pair[side])).collect::<Vec<_>>());
-        // The two intervals share the error probability, so that their difference holds whatever the runs have in common.
         let estimate = |side: usize| {
             let complete = (0..pairs.len()).filter(|index| values.iter().all(|values| values[*index].is_some()));
-            sides[side].estimate(complete.map(|index| pairs[index][side]), f64::midpoint(rules.level(), 1.0))
+            sides[side].side(complete.map(|index| pairs[index][side]), rules.level())
         };
-        let statistic = match measure.aggregate {
-            Aggregate::Statistic(Statistic::Mean) | Aggregate::Share => None,
-            _ => estimate(0).zip(estimate(1)).map(|((before, old), (after, new))| {
-                ((before, after), Interval { low: new.low - old.high, high: new.high - old.low })
-            }),
+        let pooled = match measure.aggregate {
+            Aggregate::Statistic(_) | Aggregate::Share => None,
+            _ => estimate(0).zip(estimate(1)).map(|sides| Contrast::Estimates { sides: sides.into(), correlation: 0.0 }),
         };
         let direction = rules.direction(name, sides[0].direction);
         let is_censored = direction == Direction::LowerIsBetter && sides[0].is_censored;
-        let metric = Compared { name, unit: Some(measure.unit), direction, is_censored };
-        Ok(rules.compare_values(metric, [&values[0], &values[1]], statistic))
+        let metric = Compared { name, unit: Some(measure.unit), direction, is_censored, statistic: measure.statistic() };
+        Ok(rules.compare_values(metric, [&values[0], &values[1]], pooled))
     }
 }
 

@@ -35,18 +35,22 @@ pub(super) fn contrast_of(statistic: Statistic, pairs: &[[f64; 2]], level: f64) 
     }
 }
 
+/// Takes the intervals from a contrast of so few pairs that they cannot even show which side is larger in most seeds.
+pub(super) fn with_enough_pairs(contrast: Contrast, count: u64, level: f64) -> Contrast {
+    if count >= runs_to_bound(0.5, level) {
+        return contrast;
+    }
+    Contrast::Estimates { sides: contrast.values().map(|value| Side { value, interval: Interval::UNBOUNDED }), correlation: 0.0 }
+}
+
 /// `is_exact` says that no pair shows any chance: the sides are equal in each pair, or all pairs are equal. `quantile` is the
 /// quantile over runs that the contrast compares, if any.
 pub(super) fn decide(rule: &Rule, mut contrast: Contrast, count: u64, is_exact: bool, quantile: Option<Quantile>) -> Decision {
     let values @ [before, after] = contrast.values();
-    // Fewer pairs cannot even show which side is larger in most seeds.
-    let pairs_min = runs_to_bound(0.5, rule.level);
-    if count < pairs_min {
-        let sides = values.map(|value| Side { value, interval: Interval::UNBOUNDED });
-        contrast = Contrast::Estimates { sides, correlation: 0.0 };
-    } else if is_exact {
+    if is_exact {
         contrast = Contrast::Estimates { sides: values.map(Side::exact), correlation: 0.0 };
     }
+    let contrast = with_enough_pairs(contrast, count, rule.level);
     let scale = values.into_iter().filter(|value| value.is_finite()).map(f64::abs).fold(0.0, f64::max);
     let excess = |difference: f64| Some(difference - rule.offset).filter(|it| it.abs() > TOLERANCE * scale).unwrap_or(0.0);
     let interval = contrast.interval(rule.factor);
@@ -58,7 +62,7 @@ pub(super) fn decide(rule: &Rule, mut contrast: Contrast, count: u64, is_exact: 
     };
     let for_tail =
         quantile.filter(|_| !is_exact || count == 1).map(Quantile::to_f64).map(|it| runs_to_bound(it.max(1.0 - it), rule.level));
-    let least = Some(pairs_min.max(for_tail.unwrap_or(0))).filter(|least| *least > count);
+    let least = Some(runs_to_bound(0.5, rule.level).max(for_tail.unwrap_or(0))).filter(|least| *least > count);
     let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
     Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }
 }

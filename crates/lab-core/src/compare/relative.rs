@@ -8,7 +8,7 @@ use quorate_scenario::expect::{Aggregate, Comparator, RelativeBound, Rule, Stati
 use quorate_scenario::metrics::{Direction, Unit};
 use quorate_scenario::numbers::format_value;
 use quorate_scenario::reading::Reading;
-use quorate_scenario::statistics::paired::{Contrast, Side, column};
+use quorate_scenario::statistics::paired::{Contrast, column};
 use quorate_scenario::statistics::{Interval, Moments, share_interval};
 
 /// The runs of one seed: its number, and its indices among the runs before and after.
@@ -237,11 +237,7 @@ impl<'r> Sample<'r> {
             }
             return Some(decision);
         }
-        let estimate = |side: usize| {
-            let (value, interval) = self.sides[side].estimate(self.pairs.iter().map(|(_, indices)| indices[side]), rule.level)?;
-            let is_extreme = matches!(self.sides[side].measure.statistic(), Statistic::Min | Statistic::Max);
-            Some(if is_extreme { Side::exact(value) } else { Side { value, interval } })
-        };
+        let estimate = |side: usize| self.sides[side].side(self.pairs.iter().map(|(_, indices)| indices[side]), rule.level);
         Some(decide(rule, Contrast::Estimates { sides: [estimate(0)?, estimate(1)?], correlation: 0.0 }, count, is_exact, None))
     }
 
