@@ -41,6 +41,46 @@ ACCEPTS_WITHOUT_PROMISING = (
     "self.promised[key] = ballot  #",
     "isinstance(request, Prepare) and self.promised.update({key: ballot})  #",
 )
+RECOVERS_PROMISED_BALLOT = (
+    "record for record in records if isinstance(record, Accept)",
+    "Accept(record.key, self.promised[record.key], record.value) for record in records if isinstance(record, Accept)",
+)
+
+#: Adds a correct pre-vote to the election. A node grants it only if it has heard no leader lately.
+PRE_VOTE = [
+    ("def one_leader_per_term", "class Poll(AskVote): pass\nclass Willing(Vote): pass\nclass Outdated(Vote): pass\ndef one_leader_per_term"),
+    ("Vote | Heartbeat)", "Vote | Heartbeat | Poll | Willing | Outdated)"),
+    ('"follower", 0\n', '"follower", 0; self.heard_at = -1.0\n'),
+    ('self.role = "follower"\n', 'self.role = "follower"; self.heard_at = ctx.monotonic_clock()\n'),
+    (
+        "        else:\n",
+        """        elif timer == "tick":
+            self.role, self.willing = "polling", {ctx.node}
+            ctx.broadcast(Poll(self.term))
+            self.wait(ctx)
+        else:
+""",
+    ),
+    (
+        "        if message.term > self.term:\n",
+        """        if message.term < self.term and type(message) in (Heartbeat, Poll):
+            return ctx.send(sender, Outdated(self.term))
+        if type(message) is Poll:
+            if self.role != "leader" and ctx.monotonic_clock() - self.heard_at > self.timeout:
+                ctx.send(sender, Willing(message.term))
+            return
+        if type(message) is Willing:
+            if self.role == "polling" and message.term == self.term:
+                self.willing.add(sender)
+                if len(self.willing) == ctx.majority:
+                    self.on_timer(ctx, "campaign")
+            return
+        if message.term > self.term:
+""",
+    ),
+    ("isinstance(message, Vote)", "type(message) is Vote"),
+]
+COUNTS_OLD_VOTES = ("< self.term:", "< self.term and not isinstance(message, Vote):")
 
 #: Classic mistakes in each solution: the right text, the wrong one, and one of the first four scenarios and a check that catch it.
 MISTAKES = {
@@ -118,7 +158,9 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 halves", "minority-waits", [("== ctx.majority", "== (ctx.nodes + 1) // 2")]),
         ("6 late-heartbeats", "terms-grow", [("> self.term:", "> self.term or isinstance(message, Heartbeat):")]),
         ("7 voter-restarts t=28ms first=0", "safe", [("ctx.save((self.term, sender))", "ctx.save((self.term, None))")]),
-        ("7 late-vote t=14ms first=0", "safe", [("< self.term:", "< self.term and not isinstance(message, Vote):")]),
+        ("7 late-vote t=14ms first=0", "safe", [COUNTS_OLD_VOTES]),
+        ("7 late-vote-after-pre-vote t=14ms first=0", "safe", [*PRE_VOTE, COUNTS_OLD_VOTES]),
+        ("7 follower-ahead t=21ms first=0", "live", [*PRE_VOTE, ("in (Heartbeat, Poll)", "is Poll")]),
         ("7 votes-of-two-terms t=14ms first=0", "safe", [("None, set()", "None, self.votes")]),
     ],
     "two-phase-commit": [
@@ -131,6 +173,7 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
     ],
     "paxos": [
         ("6 two-accepted-values a=0", "agreement", [("reverse=self.lowest_proposal", "reverse=True")]),
+        ("6 old-value-new-promise a=0", "agreement", [RECOVERS_PROMISED_BALLOT]),
         ("6 promise-forgotten a=0", "agreement", [("record, Prepare | Accept)}", "record, Accept)}")]),
         ("6 accepted-without-promise a=0", "agreement", [ACCEPTS_WITHOUT_PROMISING]),
         ("6 accepted-without-promise-restarts a=0", "agreement", [("record, Prepare | Accept)}", "record, Prepare)}")]),
@@ -142,6 +185,7 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 repeated-after-restart", "no-duplication", [("not in self.log:", "not in self.log[-1:]:")]),
         ("6 gap", "ordered", [("position == len(self.log)", "position >= len(self.log)")]),
         ("6 gap", "answers", [("Submit(list(self.waiting),", "Submit([],")]),
+        ("6 catch-up", "catches-up", [("delivered_count, missed)", "delivered_count, missed[:8])")]),
         ("6 last-lost", "termination", [("ctx.send(SEQUENCER, Submit(list", "self.waiting and ctx.send(SEQUENCER, Submit(list")]),
         ("7 sequencer t=12ms", "ordered", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
     ],
@@ -235,6 +279,12 @@ class Ladders(WithExercise):
                     flags = [f"--case={case}", *(f"--set={value}" for value in [*parameters, f"seed={seed}"])]
                     [run] = json.loads(self.output("check", *self.rungs(number), *flags, "--format=json", status=1))["files"]
                     self.assertIn(check, [one["expectation"] or one["text"] for one in run["cases"] if one["verdict"] == "failed"])
+
+    def test_a_correct_pre_vote_passes_the_cases_for_its_mistakes(self) -> None:
+        self.start("election")
+        self.put("task/protocol.py", changed(solution_of("election"), PRE_VOTE))
+        for case in ("late-vote-after-pre-vote", "follower-ahead"):
+            self.output("check", *self.rungs("7"), f"--case={case}", "--set=first=0")
 
     def test_the_search_finds_a_write_back_that_is_not_awaited(self) -> None:
         self.start("register")
