@@ -5,14 +5,16 @@ This node sends each message once, and keeps nothing on disk.
 2. Nodes crash. Use `ctx.save` and `on_recover`.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 40 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
 - Within two seconds of the last fault or request, all nodes have the same messages, among them all accepted ones.
   A node may have missed 150.
 - Once a read at a node has returned a message, all later reads there return it, also right after a restart.
 - Answer every request, unless its node crashes first.
 - A node that reaches a majority answers within 200 ms, also at 100 requests a second.
-- Without faults, send at most 60 messages per broadcast in all. Four nodes then get about 20 broadcasts in four seconds.
+- Without faults, send at most 60 messages per broadcast in all.
+  That run lasts four seconds, with four nodes and about 20 broadcasts.
 """
 
 from dataclasses import dataclass

@@ -8,11 +8,13 @@ checks.py reads `self.term`, and whether `self.role` is "leader".
 Keep and announce both facts, by which a scenario finds the leader.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 8 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. A minority can stay down for good. For all points:
 - No two nodes ever lead in the same term, and the term of a running node never falls.
 - A node leads only with the votes of a majority, its own included, and each vote is on disk before it counts.
-- A majority that is connected elects a leader within two seconds.
+  So nobody wins while the disks of a majority hang.
+- A connected majority that hears no leader elects one within two seconds. A leader that hears nobody need not step down.
 - Within two seconds of the last fault, one node leads, and all are in its term. That lasts while nothing fails.
 """
 

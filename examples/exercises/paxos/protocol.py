@@ -9,7 +9,8 @@ This node decides the first value that it hears of, so two proposals at once bre
 A crash can keep a record and lose the `ctx.decide` after it, so repeat that in `on_recover`.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 3 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
 - Within two seconds of the last fault or request, every node has decided each key that any node has. A node may have missed 30.
 - Answer every request with the decided value, unless its node crashes first. Several can wait at one node for one key.

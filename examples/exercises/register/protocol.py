@@ -6,7 +6,8 @@ This node answers from its own copy, and tells the others afterwards.
 3. Messages get lost, and nodes crash. Ask again with a timer, and use `ctx.save` and `on_recover`.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 15 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. Crashed nodes restart, and clients do not retry. For all points:
 - Each key is a linearizable register of its own. A node can have several requests at once, also for one key.
 - Answer every request, unless its node crashes first. Never give up or refuse: some clients wait for minutes.

@@ -8,7 +8,8 @@ This node delivers the messages in the order in which they arrive, which differs
 A node may repeat a `ctx.deliver` with the same position. A crash can keep a record and lose the delivery after it.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 15 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
 - Within two seconds of the last fault or request, all nodes have delivered each message that was accepted, or that any
   node has delivered. A node may have missed 150.

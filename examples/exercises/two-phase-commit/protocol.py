@@ -8,9 +8,11 @@ The node that a client asks is the coordinator. This one commits without waiting
 A crash can keep a record and lose the `ctx.vote`, `ctx.commit` or `ctx.abort` after it, so repeat those in `on_recover`.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
-A link can fail in one direction. Nodes pause, their clocks are wrong, and any number can crash at once.
+A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
+A `ctx.save` takes up to 8 ms. A slow disk is a fault, and can take seconds.
 A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
 - Every node votes as `can_commit` says, and a yes is on disk before it leaves the node. Many transactions run at once.
+  A node that learns of the abort first need not vote.
 - Without faults, each transaction commits within one second, unless it has a conflict.
 - Within two seconds of the last fault or request, every node that has voted yes has committed or aborted.
 - By then every request has its true answer, unless its coordinator has crashed.
