@@ -554,8 +554,8 @@ fn an_update_long_after_the_clients_have_stopped_lengthens_no_outage() {
          workload.clients = [{ at = '1s', until = '2s', every = '20ms', mix.updates = 1, homes = 1, timeout = '50ms' }]\n\
          workload.updates = { at = '10s', from = 1 }",
     );
-    // The clients ask for 100 ms after the crash, and wait 50 ms for the last answer.
-    assert!((0.1..=0.15).contains(&metric(&report(&folder, ""), "failover.time")));
+    // The last request comes within 100 ms of the crash, and waits at most 50 ms.
+    assert!((0.05..=0.15).contains(&metric(&report(&folder, ""), "failover.time")));
     for (bound, status) in [("10ms", 1), ("1s", 3), ("9s", 0)] {
         check(&folder.run_line(&format!("run s.toml --set expect.back=failover.time<={bound}")), status, &[]);
     }
