@@ -132,7 +132,10 @@ fn the_report_does_not_depend_on_the_memory_budget() {
         // Only a report can say why a run has no value.
         let without_words =
             |verdict: &ExpectationVerdict| ExpectationVerdict { observed: String::new(), remarks: Vec::new(), ..verdict.clone() };
-        assert!(report.expectations.iter().map(without_words).eq(judged_apart.iter().map(without_words)), "{memory_bytes} bytes");
+        assert!(
+            report.expectation_verdicts().map(without_words).eq(judged_apart.iter().map(without_words)),
+            "{memory_bytes} bytes"
+        );
         for run in [&runs[0], &runs[5_000], &runs[runs.len() - 1]] {
             assert_eq!(accumulator.digest_of(run.seed).unwrap(), run.digest, "{memory_bytes} bytes");
         }

@@ -81,7 +81,9 @@ impl Boundary {
     /// little, or if the value beyond the boundary only has undecided runs.
     pub fn verdict(&self) -> VerdictStatus {
         match self.finding {
-            _ if self.fails.as_ref().is_some_and(|trial| trial.verdict == VerdictStatus::Undecided) => VerdictStatus::Undecided,
+            _ if self.fails.as_ref().is_some_and(|trial| trial.judgement.verdict == VerdictStatus::Undecided) => {
+                VerdictStatus::Undecided
+            }
             Finding::Between { .. } | Finding::Everywhere => VerdictStatus::Held,
             Finding::Nowhere => VerdictStatus::Failed,
             Finding::Undecided => VerdictStatus::Undecided,

@@ -79,7 +79,7 @@ pub(super) fn binds_every_run(expectation: &Expectation) -> bool {
 pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
     let count = runs.len() as f64;
     let runs_other_than = |status, claim: &Claim| runs.iter().filter(|run| claim.judge_run(*run) != status).count() as u64;
-    let mut counterexamples = judge(plan, runs).checks.iter().map(|check| check.failed + check.undecided).max().unwrap_or(0);
+    let mut counterexamples = judge(plan, runs).required_checks().map(|check| check.failed + check.undecided).max().unwrap_or(0);
     let mut samples = Vec::new();
     for expectation in &plan.expectations {
         let values = |name: &str| runs.iter().filter_map(|run| run.metric(name)).collect::<Vec<f64>>();

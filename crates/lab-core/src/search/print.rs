@@ -5,12 +5,13 @@ use super::observe::binds_every_run;
 use super::range::number_of;
 use super::trial::TrialReport;
 use super::tuning::{Goal, Tuning};
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::measure::MARK;
 use quorate_run::report::json::SCHEMA;
 use quorate_run::report::json::{interval_json, number_json};
 use quorate_run::report::text::layout::paragraph;
 use quorate_run::report::text::{Style, expectation_line, headline};
-use quorate_scenario::expect::{Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_run::run::Judgement;
+use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::unit_name;
 use quorate_scenario::numbers::{count_with_noun, format_count, format_interval, format_number};
 use quorate_scenario::statistics::share_interval;
@@ -41,7 +42,7 @@ impl TrialReport {
     }
 
     fn has_counterexample(&self) -> bool {
-        self.findings.iter().any(|(expectation, verdict)| verdict.standing != VerdictStatus::Held && binds_every_run(expectation))
+        self.judgement.findings.iter().any(|it| it.verdict.standing != VerdictStatus::Held && binds_every_run(&it.expectation))
     }
 
     /// A heading, the verdicts, and the command that gives them.
@@ -50,45 +51,32 @@ impl TrialReport {
         if let Some(reason) = &self.invalid {
             return text + &fact("Invalid", reason);
         }
+        let Judgement { first_seed, seeds, verdict, findings, caveats, .. } = &self.judgement;
         // Where something did not hold, the rest would only hide it.
-        let is_shown =
-            |verdict: &ExpectationVerdict| self.verdict == VerdictStatus::Held || verdict.standing != VerdictStatus::Held;
-        for (expectation, verdict) in self.findings.iter().filter(|(_, verdict)| is_shown(verdict)) {
-            text += &expectation_line(style, verdict.standing, &format!("{}: {}", expectation.text.trim(), verdict.observed));
+        for it in findings.iter().filter(|it| *verdict == VerdictStatus::Held || it.verdict.standing != VerdictStatus::Held) {
+            let line = format!("{}: {}", it.expectation.text.trim(), it.verdict.observed);
+            text += &expectation_line(style, it.verdict.standing, &line);
         }
-        text.extend(self.caveats.lines().iter().map(|line| fact("Caveat", &format!("{MARK} {line}"))));
-        let command = replay(&self.setting, self.first_seed, self.seeds, Some(2 + LABEL_WIDTH));
+        text.extend(caveats.lines().iter().map(|line| fact("Caveat", &format!("{MARK} {line}"))));
+        let command = replay(&self.setting, *first_seed, *seeds, Some(2 + LABEL_WIDTH));
         text + &format!("  {:<LABEL_WIDTH$}{command}\n", "Replay")
     }
 
     fn to_json(&self, replay: Replay<'_>) -> Value {
-        let finding = |(index, (Expectation { name, text, .. }, verdict)): (usize, &(Expectation, ExpectationVerdict))| {
-            json!({
-                "name": name,
-                "text": text,
-                "verdict": verdict.standing.name(),
-                "observed": verdict.observed,
-                "value": verdict.value.map(number_json),
-                "interval": verdict.interval.map(interval_json),
-                "failed": verdict.failed,
-                "undecided": verdict.undecided,
-                "first_failed_seed": verdict.first_failed.map(|index| self.first_seed + index as u64),
-                "estimate": self.estimates.get(index).and_then(Option::as_ref).map(Estimate::to_json),
-            })
-        };
+        let Judgement { first_seed, seeds, verdict, findings, caveats, .. } = &self.judgement;
         let by_key = |value: fn(&str) -> Value| -> Map<String, Value> {
             self.setting.iter().map(|change| (change.key.clone(), value(&change.value))).collect()
         };
         json!({
             "set": by_key(|value| value.into()),
             "numbers": by_key(number_or_null),
-            "verdict": self.verdict.name(),
+            "verdict": verdict.name(),
             "invalid": self.invalid,
-            "first_seed": self.first_seed,
-            "seeds": self.seeds,
-            "expectations": self.findings.iter().enumerate().map(finding).collect::<Vec<_>>(),
-            "caveats": self.caveats.to_json(),
-            "command": replay(&self.setting, self.first_seed, self.seeds.max(1), None),
+            "first_seed": first_seed,
+            "seeds": seeds,
+            "expectations": findings.iter().map(|finding| finding.to_json(*first_seed)).collect::<Vec<_>>(),
+            "caveats": caveats.to_json(),
+            "command": replay(&self.setting, *first_seed, *seeds.max(&1), None),
         })
     }
 }
@@ -133,16 +121,16 @@ impl Boundary {
             notes
                 .push(format!("The response is not monotone: the expectations also fail at {value}. --{other} finds that edge."));
         }
-        if self.fails.as_ref().is_some_and(|trial| trial.verdict == VerdictStatus::Undecided) {
+        if self.fails.as_ref().is_some_and(|trial| trial.judgement.verdict == VerdictStatus::Undecided) {
             notes.push("Beyond the boundary runs are undecided, not failed; a longer run may hold there.".to_string());
         }
         if let Some(holds) = self.holds.as_ref().filter(|_| self.binds_every_run) {
             notes.push(format!(
                 "What every run must meet held in {} at {}, so it fails there in less than {} of all runs. More runs may find \
                  rarer failures and move the boundary; a bound on a rate gives one that stays.",
-                count_with_noun(holds.seeds, "run"),
+                count_with_noun(holds.judgement.seeds, "run"),
                 holds.value(),
-                percent(libm::ceil(share_interval(0, holds.seeds, self.confidence).high * 1e4) / 1e4),
+                percent(libm::ceil(share_interval(0, holds.judgement.seeds, self.confidence).high * 1e4) / 1e4),
             ));
         }
         notes
@@ -194,7 +182,7 @@ impl Tuning {
     fn conclusion(&self) -> String {
         let best = if self.question.goal == Goal::Minimise { "lowest" } else { "highest" };
         let found = format!("the {best} {} found is {}", self.question.measure, self.estimate.text());
-        match self.winner.verdict {
+        match self.winner.judgement.verdict {
             VerdictStatus::Held => found,
             VerdictStatus::Undecided => format!("{found}, but its expectations are undecided"),
             VerdictStatus::Failed => {
@@ -207,7 +195,7 @@ impl Tuning {
     /// The report for a terminal.
     pub fn to_text(&self, style: Style, replay: Replay<'_>) -> String {
         let mut text = headline(style, self.verdict(), &self.scenario, &self.conclusion()) + "\n";
-        let label = if self.winner.verdict == VerdictStatus::Failed { "Closest" } else { "Best" };
+        let label = if self.winner.judgement.verdict == VerdictStatus::Failed { "Closest" } else { "Best" };
         for (index, change) in self.winner.setting.iter().enumerate() {
             text += &fact(if index == 0 { label } else { "" }, &format!("{}={}", change.key, change.value));
         }
@@ -226,7 +214,7 @@ impl Tuning {
             text += &fact("Rejected", &format!("{} failed on fresh seeds", describe_setting(&trial.setting)));
         }
         text.extend(self.notes.iter().map(|note| fact("Note", note)));
-        text + &self.winner.to_text(&format!("On {}", count_with_noun(self.winner.seeds, "fresh seed")), style, replay)
+        text + &self.winner.to_text(&format!("On {}", count_with_noun(self.winner.judgement.seeds, "fresh seed")), style, replay)
     }
 
     /// The report for scripts. Numbers are in seconds, in bytes, or per second.

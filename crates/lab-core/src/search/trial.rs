@@ -2,9 +2,9 @@
 
 use super::SearchError;
 use super::runner::Runner;
-use quorate_run::measure::{Caveats, Estimate, Measure, RunRow};
-use quorate_run::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
-use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
+use quorate_run::measure::{Measure, RunRow};
+use quorate_run::run::{Judgement, NO_IO, RunSet, Unanswered};
+use quorate_scenario::expect::{Claim, Comparison, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Latencies, LatencyScope};
 use quorate_scenario::text::Override;
@@ -24,16 +24,9 @@ pub(super) struct Trial {
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct TrialReport {
     pub(super) setting: Vec<Override>,
-    pub(super) first_seed: u64,
-    pub(super) seeds: u64,
-    pub(super) verdict: VerdictStatus,
     /// The reason why the scenario is invalid or cannot run.
     pub(super) invalid: Option<String>,
-    /// The expectations, then the other checks that did not hold.
-    pub(super) findings: Vec<(Expectation, ExpectationVerdict)>,
-    /// The values that the expectations bound.
-    pub(super) estimates: Vec<Option<Estimate>>,
-    pub(super) caveats: Caveats,
+    pub(super) judgement: Judgement,
 }
 
 impl Trial {
@@ -72,30 +65,16 @@ impl Trial {
     }
 
     pub(super) fn report(&self) -> TrialReport {
-        let (setting, first_seed, seeds) = (self.setting.clone(), self.first_seed, self.runs.len() as u64);
-        let (invalid, findings, estimates, caveats) = Default::default();
-        let mut report =
-            TrialReport { setting, first_seed, seeds, verdict: VerdictStatus::Failed, invalid, findings, estimates, caveats };
-        let plan = match &self.plan {
-            Ok(plan) => plan,
-            Err(reason) => return TrialReport { invalid: Some(reason.clone()), ..report },
-        };
-        let judgement = judge(plan, &self.runs);
-        report.findings = plan.expectations.iter().cloned().zip(judgement.expectations).collect();
-        for check in judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held) {
-            if plan.expectations.iter().all(|expectation| expectation.claim != Claim::Check(check.name)) {
-                report.findings.push(check.to_expectation(first_seed, seeds));
-            }
-        }
-        TrialReport { verdict: judgement.verdict, estimates: judgement.estimates, caveats: judgement.caveats, ..report }
+        let failed = || Judgement { verdict: VerdictStatus::Failed, seeds: self.runs.len() as u64, ..Judgement::default() };
+        let judgement = self.plan.as_ref().map_or_else(|_| failed(), |plan| judge(plan, &self.runs));
+        let judgement = Judgement { first_seed: self.first_seed, ..judgement };
+        TrialReport { setting: self.setting.clone(), invalid: self.plan.as_ref().err().cloned(), judgement }
     }
 }
 
 /// Judges consecutive runs as `quorate run --seeds` does.
 pub(super) fn judge(plan: &Plan, runs: &[RunRow]) -> Judgement {
-    let mut judgement = RunSet::in_memory(&plan.expectations, None, runs).judge(StoppingRule::FixedSample, false).expect(NO_IO);
-    judgement.checks.retain(|check| !has_only_rate_expectations(&plan.expectations, check.name));
-    judgement
+    RunSet::in_memory(&plan.expectations, None, runs).judge(StoppingRule::FixedSample, false).expect(NO_IO)
 }
 
 /// Runs further seeds, in one batch, until each of the chosen trials has `seeds`. Returns the number of runs. A trial with a run

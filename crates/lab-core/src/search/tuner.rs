@@ -112,8 +112,8 @@ impl<'a> Tuner<'a> {
         *self.scores.entry((index, seeds)).or_insert_with(|| {
             let runs = &trial.runs[..seeds as usize];
             let judgement = judge(plan, runs);
-            let expectations = plan.expectations.iter().zip(&judgement.expectations);
-            let checks = judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held);
+            let expectations = judgement.expectations();
+            let checks = judgement.required_checks().filter(|check| check.standing != VerdictStatus::Held);
             let mut violation = checks.map(|check| 1.0 + (check.failed + check.undecided) as f64 / seeds as f64).sum::<f64>()
                 + expectations.clone().map(|(expectation, verdict)| violation_of(expectation, verdict, seeds)).sum::<f64>();
             // On fewer seeds, nearly every interval reaches the bound.

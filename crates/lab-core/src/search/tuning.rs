@@ -108,7 +108,7 @@ pub struct Tuning {
 impl Tuning {
     /// The verdict on the winner's expectations and checks, on fresh seeds. Undecided if they hold but the measure has no value.
     pub fn verdict(&self) -> VerdictStatus {
-        self.winner.verdict.max(if self.value.is_finite() { VerdictStatus::Held } else { VerdictStatus::Undecided })
+        self.winner.judgement.verdict.max(if self.value.is_finite() { VerdictStatus::Held } else { VerdictStatus::Undecided })
     }
 }
 
@@ -145,7 +145,7 @@ pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Runner) -
         let mut trial = question.trial(setting, first_seed + attempt * seed_block, simulator)?;
         runs += extend(std::slice::from_mut(&mut trial), &[0], confirming_seeds, simulator)?;
         let report = trial.report();
-        let has_failed = report.verdict == VerdictStatus::Failed;
+        let has_failed = report.judgement.verdict == VerdictStatus::Failed;
         confirmations.push((trial, report));
         if !has_failed {
             break;

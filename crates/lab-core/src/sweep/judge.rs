@@ -4,9 +4,10 @@ use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointSummary};
 use quorate_check::Verdict;
 use quorate_engine::collections::ChunkSet;
-use quorate_run::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
+use quorate_run::measure::{Distribution, MARK, RunNotes, RunRow};
+use quorate_run::run::judgement::{Finding, Judgement};
 use quorate_run::run::run_set::RunSet;
-use quorate_run::run::{CheckSummary, OperationLatencies, Overloaded, SpillFile, Unanswered, has_only_rate_expectations};
+use quorate_run::run::{OperationLatencies, Overloaded, SpillFile, Unanswered};
 use quorate_scenario::expect::{
     Claim, Comparator, Comparison, Expectation, ExpectationVerdict, MetricRef, NotApplied, Statistic, StoppingRule, Subject,
     VerdictStatus,
@@ -14,6 +15,7 @@ use quorate_scenario::expect::{
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::statistics::LatencyScope;
 use std::io;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 /// The verdict on all runs of one point.
@@ -21,11 +23,7 @@ use std::sync::Arc;
 #[non_exhaustive]
 pub struct PointVerdict {
     pub point: u64,
-    pub verdict: VerdictStatus,
-    /// The lowest seed whose run violates a check or an expectation that failed.
-    pub first_failed_seed: Option<u64>,
-    /// Each expectation, followed by the other checks that did not hold.
-    pub findings: Vec<Finding>,
+    pub judgement: Judgement,
     /// Whether the rows lacked their evidence, as those of earlier releases do.
     pub lacks_evidence: bool,
     /// The latencies of the measurement window, pooled over the runs. The evidence has them only if the scenario has a `[window]`
@@ -40,7 +38,6 @@ pub struct PointVerdict {
     pub(crate) not_applied: Vec<NotApplied>,
     /// The values of the bounds that do not apply. Their verdicts mean nothing.
     pub only_measured: Vec<Finding>,
-    pub(crate) caveats: Caveats,
     /// The metrics whose summary does not tell what their runs have noted.
     pub(crate) qualified_metrics: ChunkSet<Arc<str>>,
     /// Those of `qualified_metrics`, once the caller has measured them.
@@ -48,17 +45,18 @@ pub struct PointVerdict {
     lacks_notes: bool,
 }
 
-/// The verdict on one expectation or check at one point.
-#[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Finding {
-    /// A check that the scenario does not name appears as an expectation with the name of the check.
-    pub expectation: Expectation,
-    /// Whether the expectation is an entry of `[expect]`.
-    pub is_declared: bool,
-    pub verdict: ExpectationVerdict,
-    /// The value that the expectation bounds.
-    pub(crate) estimate: Option<Estimate>,
+impl Deref for PointVerdict {
+    type Target = Judgement;
+
+    fn deref(&self) -> &Judgement {
+        &self.judgement
+    }
+}
+
+impl DerefMut for PointVerdict {
+    fn deref_mut(&mut self) -> &mut Judgement {
+        &mut self.judgement
+    }
 }
 
 /// Takes the rows of one point in order, in bounded memory.
@@ -132,55 +130,33 @@ impl<'e> PointJudge<'e> {
     /// If the file cannot be read.
     pub fn finish(self) -> io::Result<PointVerdict> {
         let mut judgement = self.runs.judge(StoppingRule::FixedSample, true)?;
-        judgement.checks.retain(|check| !has_only_rate_expectations(self.expectations, check.name));
-        let held = judgement.checks.iter().filter(|check| check.standing == VerdictStatus::Held);
-        let anomalies = held.map(|check| check.name).filter(|check| self.runs.is_unpromised(check)).collect();
-        let judged = self.expectations.iter().zip(judgement.expectations).zip(judgement.estimates);
-        let declared = judged.map(|((expectation, verdict), estimate)| {
-            let unknown = || (ExpectationVerdict { observed: NOT_STORED.to_string(), ..ExpectationVerdict::default() }, None);
-            let is_unknown = self.lacks_evidence && needs_evidence(&expectation.claim, &self.cursor.run);
-            let (verdict, estimate) = if is_unknown { unknown() } else { (verdict, estimate) };
-            Finding { expectation: expectation.clone(), is_declared: true, verdict, estimate }
-        });
-        let mut findings: Vec<Finding> = declared.collect();
         // A point that expects nothing only measures.
-        let is_passed_test = judgement.verdict == VerdictStatus::Held && !self.expectations.is_empty();
-        if let Some(check) = judgement.untested.filter(|_| is_passed_test) {
-            judgement.verdict = check.standing;
-            judgement.checks.push(check);
+        if !self.expectations.is_empty() {
+            judgement = judgement.into_test();
         }
-        let is_declared = |name| self.expectations.iter().any(|expectation| expectation.claim == Claim::Check(name));
-        let checks = judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held && !is_declared(check.name));
-        findings.extend(checks.map(|check| self.finding_of_check(check)));
-        let verdict = match self.lacks_evidence {
-            true => findings.iter().map(|finding| finding.verdict.standing).max().unwrap_or(VerdictStatus::Held),
-            false => judgement.verdict,
-        };
-        let failed = findings.iter().filter(|finding| finding.verdict.standing == VerdictStatus::Failed);
-        let first_failed = failed.filter_map(|finding| finding.verdict.first_failed).min();
-        let first_failed_seed = first_failed.map(|index| self.runs.first_seed + index as u64);
+        if self.lacks_evidence {
+            for finding in judgement.findings.iter_mut().filter(|it| needs_evidence(&it.expectation.claim, &self.cursor.run)) {
+                finding.verdict = ExpectationVerdict { observed: NOT_STORED.to_string(), ..ExpectationVerdict::default() };
+                finding.estimate = None;
+            }
+            judgement.verdict = judgement.findings.iter().map(|it| it.verdict.standing).max().unwrap_or(VerdictStatus::Held);
+            judgement.first_failed_seed = judgement.first_failed_seed_of_findings();
+        }
+        let held = judgement.required_checks().filter(|check| check.standing == VerdictStatus::Held);
         Ok(PointVerdict {
             point: self.point,
-            verdict,
-            first_failed_seed,
-            findings,
+            anomalies: held.filter(|check| check.unpromised_violation().is_some()).map(|check| check.name).collect(),
+            judgement,
             lacks_evidence: self.lacks_evidence,
             window_latencies: self.runs.pooled_latencies(LatencyScope::Window)?.filter(|_| !self.lacks_evidence),
             window_unanswered: None,
             overloaded: None,
-            anomalies,
             not_applied: self.not_applied,
             only_measured: Vec::new(),
-            caveats: judgement.caveats,
             qualified_metrics: self.qualified_metrics,
             distributions: Vec::new(),
             lacks_notes: self.lacks_notes,
         })
-    }
-
-    fn finding_of_check(&self, check: &CheckSummary) -> Finding {
-        let (expectation, verdict) = check.to_expectation(self.runs.first_seed, self.runs.count);
-        Finding { expectation, is_declared: false, verdict, estimate: None }
     }
 }
 

@@ -5,7 +5,7 @@ use super::{Finding, Manifest, PointVerdict};
 use quorate_engine::collections::ChunkMap;
 use quorate_run::measure::{Estimate, MARK};
 use quorate_run::report::grid::{Grid, csv_line, finite_cell};
-use quorate_run::report::json::{interval_json, number_json, pooled_latencies_json};
+use quorate_run::report::json::pooled_latencies_json;
 use quorate_run::report::text::window::{describe_pooled, omission};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{NotApplied, VerdictStatus};
@@ -166,19 +166,11 @@ fn split_cells(line: &str) -> Vec<String> {
 impl PointVerdict {
     /// The expectations have the same fields as in the report of `quorate run --seeds`.
     pub fn to_json(&self, manifest: &Manifest) -> Value {
-        let finding_json = |Finding { expectation, verdict, estimate, .. }: &Finding| {
-            json!({
-                "name": expectation.name,
-                "text": expectation.text,
-                "verdict": verdict.standing.name(),
-                "observed": verdict.observed,
-                "value": verdict.value.map(number_json),
-                "interval": verdict.interval.map(interval_json),
-                "estimate": estimate.as_ref().map(Estimate::to_json),
-                "failed": verdict.failed,
-                "undecided": verdict.undecided,
-                "first_failed_seed": verdict.first_failed.map(|index| manifest.first_seed + index as u64),
-            })
+        let finding_json = |finding: &Finding| {
+            let mut entry = finding.to_json(manifest.first_seed);
+            // In a sweep, the estimate follows the interval.
+            entry.as_object_mut().and_then(|keys| keys.shift_insert(6, "estimate".to_string(), keys["estimate"].clone()));
+            entry
         };
         let findings = |is_declared: bool| {
             self.findings.iter().filter(|finding| finding.is_declared == is_declared).map(finding_json).collect::<Value>()

@@ -37,9 +37,10 @@ impl RunSummary<'_> {
     }
 
     fn cases_with(&self, describe_check: DescribeCheck) -> Vec<Case> {
-        let expectations = self.plan.expectations.iter().zip(&self.expectations);
-        let mut cases: Vec<Case> =
-            expectations.map(|(expectation, verdict)| self.expectation_case(expectation, verdict, describe_check)).collect();
+        let mut cases: Vec<Case> = self
+            .expectations()
+            .map(|(expectation, verdict)| self.expectation_case(expectation, verdict, describe_check))
+            .collect();
         let has_expectation =
             |name: &str| self.plan.expectations.iter().any(|expectation| expectation.claim.check() == Some(name));
         // Skip checks that were not evaluated in any run.

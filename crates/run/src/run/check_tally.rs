@@ -1,5 +1,6 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
+use super::judgement;
 use crate::measure::RunRow;
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, Status};
@@ -63,12 +64,13 @@ impl CheckSummary {
     }
 
     /// Presents a check that did not hold as an expectation. Unlike a real one, it ignores the runs that did not judge the check.
-    pub fn to_expectation(&self, first_seed: u64, runs: u64) -> (Expectation, ExpectationVerdict) {
+    pub(super) fn to_finding(&self, first_seed: u64, runs: u64) -> judgement::Finding {
         let CheckSummary { name, standing, failed, undecided, .. } = *self;
         let observed = self.describe_reach(runs).unwrap_or_else(|| self.describe_with_example(runs));
         let first_failed = self.first_failed_seed.map(|seed| (seed - first_seed) as usize);
         let verdict = ExpectationVerdict { standing, observed, failed, undecided, first_failed, ..ExpectationVerdict::default() };
-        (Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) }, verdict)
+        let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
+        judgement::Finding { expectation, is_declared: false, verdict, estimate: None }
     }
 }
 
@@ -140,11 +142,6 @@ impl CheckTallies {
             summary.fail_if_unreached(self.runs, &tally.quoted.reason);
         }
         summaries
-    }
-
-    /// Whether some run violated the check where the protocol did not promise it.
-    pub(super) fn is_unpromised(&self, check: &str) -> bool {
-        self.checks.iter().any(|(name, tally)| *name == check && tally.is_unpromised())
     }
 }
 
@@ -226,11 +223,11 @@ mod tests {
         result.findings.push(finding);
         let mut tallies = CheckTallies::default();
         tallies.add_run(&result);
-        assert!(!tallies.is_unpromised(""));
+        assert!(tallies.summaries()[0].unpromised_violation().is_none());
         result.findings[0] = Finding::violated("lost").unless(Some("wiped"));
         result.checks[0].1 = quorate_harness::judge::verdict_of(&result.findings[0]);
         tallies.add_run(&result);
-        assert!(tallies.is_unpromised(""));
+        assert!(tallies.summaries()[0].unpromised_violation().is_some());
     }
 
     #[test]

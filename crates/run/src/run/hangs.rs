@@ -1,7 +1,7 @@
 //! Says when a hang ends the job. Each run in which the user's code hangs takes its whole limit of real time.
 
 use super::RunSummary;
-use super::multi_run::has_only_rate_expectations;
+use super::has_only_rate_expectations;
 use quorate_check::Verdict;
 use quorate_harness::job::Report;
 use quorate_scenario::expect::RunResults;

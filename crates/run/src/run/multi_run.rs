@@ -1,34 +1,26 @@
 //! Combines the results of many seeds into one report.
 
-use super::{CheckSummary, DiagnosisTally, MarkTally, Overloaded, Unanswered, combine_statuses};
-use crate::measure::{Caveats, Distribution, Estimate, RunRow};
+use super::{DiagnosisTally, Judgement, MarkTally, Overloaded, Unanswered};
+use crate::measure::{Distribution, RunRow};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_scenario::draw::DrawnValue;
 use quorate_scenario::expect::checks::TESTED;
-use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_scenario::metrics::{self, Unit, is_censored};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use std::borrow::Cow;
+use std::ops::Deref;
 
 /// The combined results of several runs of one plan.
 #[derive(Clone, Debug)]
 pub struct RunSummary<'p> {
     /// The plan that was run.
     pub plan: &'p Plan,
-    /// Number of seeds, at least 1.
-    pub seeds: u64,
-    /// The first seed; the others follow consecutively.
-    pub first_seed: u64,
+    /// Covers at least one run.
+    pub judgement: Judgement,
     /// Combines the digests of the runs, in seed order.
     pub digest: Digest,
-    /// The overall verdict on expectations and checks.
-    pub verdict: VerdictStatus,
-    /// The verdict on each expectation, in the plan's order.
-    pub expectations: Vec<ExpectationVerdict>,
-    /// The result of each check over all runs.
-    pub checks: Vec<CheckSummary>,
     /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it. The
     /// metrics of the runs' parts follow, such as `service.wait(db)`.
     pub metrics: Vec<(&'static str, Option<Summary>)>,
@@ -38,38 +30,30 @@ pub struct RunSummary<'p> {
     pub operations: Option<OperationLatencies>,
     /// Those of `operations` that were requested in the measurement window.
     pub window_latencies: Option<OperationLatencies>,
-    /// The lowest seed whose run violates a check or an expectation that failed overall.
-    pub first_failed_seed: Option<u64>,
-    /// The value that each expectation bounds; `None` for a check.
-    pub(crate) estimates: Vec<Option<Estimate>>,
     /// The metrics that are unfinished or qualified in some run.
     pub(crate) distributions: Vec<Distribution>,
-    /// See [`Judgement::untested`](super::Judgement::untested).
-    pub(crate) untested: Option<CheckSummary>,
-    pub caveats: Caveats,
     pub marks: MarkTally,
     pub diagnoses: DiagnosisTally,
     /// What the first seeds have drawn, as far as that was kept. A report draws the others again.
     pub drawn: Vec<Vec<DrawnValue>>,
 }
 
+impl Deref for RunSummary<'_> {
+    type Target = Judgement;
+
+    fn deref(&self) -> &Judgement {
+        &self.judgement
+    }
+}
+
 impl<'p> RunSummary<'p> {
     /// A report counts the draws of at most this many seeds.
     pub const DRAWN_SEEDS_MAX: u64 = 400;
 
-    /// Takes the runs as a test, which is undecided if it has left a part of its scenario untested.
+    /// See [`Judgement::into_test`].
     #[must_use]
-    pub fn into_test(mut self) -> RunSummary<'p> {
-        if let Some(check) = self.untested.take().filter(|_| self.verdict == VerdictStatus::Held) {
-            self.verdict = check.standing;
-            self.checks.push(check);
-        }
-        self
-    }
-
-    /// The value that the expectation of this name bounds.
-    pub fn estimate_of(&self, expectation: &str) -> Option<&Estimate> {
-        self.estimates.get(self.plan.expectations.iter().position(|known| known.name == expectation)?)?.as_ref()
+    pub fn into_test(self) -> RunSummary<'p> {
+        RunSummary { judgement: self.judgement.into_test(), ..self }
     }
 
     pub(crate) fn distribution_of(&self, metric: &str) -> Option<&Distribution> {
@@ -112,30 +96,6 @@ pub struct OperationLatencies {
     pub quantiles: Vec<(Quantile, f64, Interval)>,
     /// The longest latency.
     pub longest: f64,
-}
-
-/// Returns the overall verdict, and the lowest seed that contributes to a failure.
-pub(super) fn overall_verdict(
-    expected: &[Expectation],
-    first_seed: u64,
-    expectations: &[ExpectationVerdict],
-    checks: &[CheckSummary],
-) -> (VerdictStatus, Option<u64>) {
-    // If the scenario only bounds how often a check holds, an individual violation does not fail the scenario.
-    let required_checks = || checks.iter().filter(|check| !has_only_rate_expectations(expected, check.name));
-    let statuses = expectations.iter().map(|verdict| verdict.standing);
-    let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
-    let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
-    let failed = expectations.iter().filter(|verdict| verdict.standing == VerdictStatus::Failed);
-    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(|index| first_seed + index as u64);
-    (verdict, check_failure_seeds.chain(expectation_failure_seeds).min())
-}
-
-/// Whether expectations bound how often the check holds, but none requires it to hold in every run.
-pub fn has_only_rate_expectations(expected: &[Expectation], check: &str) -> bool {
-    let claims = expected.iter().map(|expectation| &expectation.claim);
-    let mut claims = claims.filter(|claim| claim.check() == Some(check)).peekable();
-    claims.peek().is_some() && claims.all(|claim| !matches!(claim, Claim::Check(_)))
 }
 
 pub fn digest_of_runs(runs: &[RunRow]) -> Digest {

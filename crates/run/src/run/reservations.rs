@@ -19,8 +19,7 @@ pub const STARTS_AT_REPLICA: &str = "counts from when the first replica holds an
 /// One clause for each reservation.
 pub fn reservations(report: &RunSummary<'_>) -> Vec<String> {
     let (mut notes, mut may_miss, mut has_constant_time) = (Vec::new(), false, false);
-    let judged = report.plan.expectations.iter().zip(&report.expectations);
-    for (expectation, _) in judged.filter(|(_, verdict)| verdict.standing == VerdictStatus::Held) {
+    for (expectation, _) in report.expectations().filter(|(_, verdict)| verdict.standing == VerdictStatus::Held) {
         let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { continue };
         for metric in expectation.claim.inputs() {
             let Some(values) = report.summary_of(&metric.name) else { continue };
@@ -62,8 +61,7 @@ pub fn reservations(report: &RunSummary<'_>) -> Vec<String> {
 fn narrower_check(report: &RunSummary<'_>) -> Option<String> {
     let mut unjudged = report.checks.iter().filter(|check| check.not_judged == report.seeds);
     let violated = unjudged.find(|check| check.unpromised_violation().is_some())?.name;
-    let judged = report.plan.expectations.iter().zip(&report.expectations);
-    let mut held = judged.filter(|(_, verdict)| verdict.standing == VerdictStatus::Held);
+    let mut held = report.expectations().filter(|(_, verdict)| verdict.standing == VerdictStatus::Held);
     let name = held.find_map(|(expectation, _)| expectation.claim.check())?;
     let rule = report.plan.protocol.checks.iter().find(|check| check.name == name)?.summary;
     Some(format!("{name} does not cover {violated}, which fails only if [expect] names it; {name} means: {rule}"))

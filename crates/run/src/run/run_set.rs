@@ -2,7 +2,7 @@
 //! measures in bounded memory. Every command that summarises runs fills one.
 
 use super::check_tally::CheckTallies;
-use super::multi_run::overall_verdict;
+use super::judgement::{Finding, Judgement};
 use super::{CheckSummary, OperationLatencies};
 use crate::measure::columns::{Column, ColumnStore, MetricColumn, SpillFile};
 use crate::measure::untested::UntestedTally;
@@ -56,22 +56,6 @@ impl Tracked {
     fn ruled(&self) -> &RuledValues {
         self.ruled.as_ref().expect("the measure was added with a rule")
     }
-}
-
-/// The verdicts on a set of runs.
-pub struct Judgement {
-    pub verdict: VerdictStatus,
-    /// The lowest seed whose run violates a check or an expectation that failed.
-    pub(crate) first_failed_seed: Option<u64>,
-    pub expectations: Vec<ExpectationVerdict>,
-    /// The value that each expectation bounds; `None` for a check.
-    pub estimates: Vec<Option<Estimate>>,
-    pub checks: Vec<CheckSummary>,
-    /// The check `tested`, if no run has tested some part of the scenario. It counts only if the runs are a test, which the caller
-    /// knows.
-    pub untested: Option<CheckSummary>,
-    /// Those that concern the expectations and measures of the set.
-    pub caveats: Caveats,
 }
 
 impl<'e> RunSet<'e> {
@@ -190,11 +174,6 @@ impl<'e> RunSet<'e> {
         self.store.read(|| OperationLatencies::of(runs.map(|run| scope.select(run))))
     }
 
-    /// Whether some run violated the check where the protocol did not promise it.
-    pub fn is_unpromised(&self, check: &str) -> bool {
-        self.checks.is_unpromised(check)
-    }
-
     /// `is_final` says that no further runs may follow, so that an assertion which none has reached is a failure.
     pub fn judge(&self, rule: StoppingRule, is_final: bool) -> io::Result<Judgement> {
         let latencies = self.latencies.iter().flat_map(|column| column.iter(&self.store));
@@ -210,15 +189,18 @@ impl<'e> RunSet<'e> {
                 verdict.observed = CUT_SHORT.to_string();
                 verdict.remarks = vec![CUT_SHORT.to_string()];
             }
-            (verdict, estimate)
+            Finding { expectation: expectation.clone(), is_declared: true, verdict, estimate }
         };
-        let (expectations, estimates): (Vec<_>, _) =
-            self.store.read(|| self.tallies.iter().zip(self.expectations).map(judge).unzip())?;
-        let checks = if is_final { self.checks.final_summaries() } else { self.checks.summaries() };
-        let (verdict, first_failed_seed) = overall_verdict(self.expectations, self.first_seed, &expectations, &checks);
-        let caveats = self.caveats.concerning(Concern::any(self.all_samples().any(|sample| sample.measure.uses_duration)));
-        let untested = self.untested.reason_against_scenario().map(|reason| CheckSummary::untested(reason, self.count));
-        Ok(Judgement { verdict, first_failed_seed, expectations, estimates, checks, untested, caveats })
+        let mut judgement = Judgement {
+            first_seed: self.first_seed,
+            seeds: self.count,
+            findings: self.store.read(|| self.tallies.iter().zip(self.expectations).map(judge).collect())?,
+            untested: self.untested.reason_against_scenario().map(|reason| CheckSummary::untested(reason, self.count)),
+            caveats: self.caveats.concerning(Concern::any(self.all_samples().any(|sample| sample.measure.uses_duration))),
+            ..Judgement::default()
+        };
+        judgement.add_checks(if is_final { self.checks.final_summaries() } else { self.checks.summaries() });
+        Ok(judgement)
     }
 
     /// If every run has a number, the verdict has the estimate already, with the interval that its expectation asks for.

@@ -3,7 +3,7 @@
 
 use super::RunSummary;
 use super::hangs::is_fatal_hang;
-use super::multi_run::has_only_rate_expectations;
+use super::has_only_rate_expectations;
 use crate::measure::RunRow;
 use quorate_check::Verdict;
 use quorate_harness::hosted::PYTHON_CONDUCT;
@@ -61,8 +61,7 @@ impl<'p> StoppingTest<'p> {
         let plan = report.plan;
         let limit = (u64::from(plan.ci.seeds) * EXTENSION_FACTOR_MAX).min(DEFAULT_SEEDS_MAX.into());
         let may_extend = plan.has_default_seeds && self.runs == self.budget && self.budget < limit;
-        let is_close =
-            plan.expectations.iter().zip(&report.expectations).any(|(expectation, verdict)| expectation.is_close(verdict));
+        let is_close = report.expectations().any(|(expectation, verdict)| expectation.is_close(verdict));
         if !may_extend || !is_close || report.verdict == VerdictStatus::Failed {
             return false;
         }

@@ -74,9 +74,8 @@ impl Reproduction {
             return Reproduction::of_check(report, headline_check(violated.map(|check| check.name)), seed);
         }
         let first_failed_run = |case: &Case| {
-            let mut judged = report.plan.expectations.iter().zip(&report.expectations);
-            let verdict = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref());
-            let seed = verdict.map_or(case.seed, |(_, verdict)| Some(report.first_seed + verdict.first_failed? as u64));
+            let finding = case.expectation.as_ref().and_then(|name| report.finding(name));
+            let seed = finding.map_or(case.seed, |finding| Some(report.first_seed + finding.verdict.first_failed? as u64));
             Reproduction::of_case(report, &Case { seed, ..case.clone() })
         };
         let cases = report.cases();
@@ -134,10 +133,10 @@ fn headline_check(violated: impl Iterator<Item = &'static str>) -> Option<&'stat
 
 /// The line with the command that explains the first missed bound on a time, or else an overload of the first seed. `verdicts` are
 /// those of the runs from `first_seed` on.
-pub(crate) fn latency_step(
+pub(crate) fn latency_step<'v>(
     scenario: ScenarioInput<'_>,
     plan: &Plan,
-    verdicts: &[ExpectationVerdict],
+    verdicts: impl IntoIterator<Item = &'v ExpectationVerdict>,
     first_seed: u64,
     is_overloaded: bool,
 ) -> String {

@@ -237,7 +237,7 @@ fn run_many(
         false => {
             summary.to_summary(report_style())
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
-                + &latency_step(scenario, plan, &summary.expectations, first_seed, false)
+                + &latency_step(scenario, plan, summary.expectation_verdicts(), first_seed, false)
         }
     };
     let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);

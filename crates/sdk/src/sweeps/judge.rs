@@ -36,7 +36,7 @@ impl PointExpectations {
     /// Adds the values of the bounds that do not apply.
     pub(super) fn add_measured(&self, results: &Results, verdict: &mut PointVerdict) -> Result<(), CliError> {
         if !self.only_measured.is_empty() {
-            verdict.only_measured = judge_point(results, verdict.point, &self.only_measured)?.findings;
+            verdict.only_measured = judge_point(results, verdict.point, &self.only_measured)?.judgement.findings;
             verdict.only_measured.truncate(self.only_measured.len());
         }
         Ok(())
@@ -65,7 +65,7 @@ pub(crate) fn judge_points(results: &Results, points: &[u64]) -> Result<Vec<Poin
 /// Adds the values that a figure or a table reads from further expectations. The verdicts stay as they are.
 pub(crate) fn add_probes(results: &Results, probes: &[Expectation], verdicts: &mut [PointVerdict]) -> Result<(), CliError> {
     for verdict in verdicts.iter_mut().filter(|_| !probes.is_empty()) {
-        for mut finding in judge_point(results, verdict.point, probes)?.findings.into_iter().take(probes.len()) {
+        for mut finding in judge_point(results, verdict.point, probes)?.judgement.findings.into_iter().take(probes.len()) {
             finding.verdict.standing = VerdictStatus::Held;
             verdict.findings.push(finding);
         }

@@ -2,7 +2,7 @@
 
 use super::SweepChart;
 use super::keys::{amounts, describe_briefly, describe_point};
-use super::shown::{Shown, bounded_metric, comparison, finding};
+use super::shown::{Shown, bounded_metric, comparison};
 use super::verdicts::{culprits, verdict_marks};
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
@@ -200,7 +200,7 @@ impl Drawing<'_> {
     /// Draws the bound of an expectation: across the plot if it is the same at all points, and otherwise along each line.
     fn add_bound(&self, plot: &mut Plot, expectation: &str, samples: &[Option<Point>]) {
         let layout = &self.chart.layout;
-        let bound_at = |point| Some(comparison(&finding(point, expectation)?.expectation)?.bound);
+        let bound_at = |point: &PointVerdict| Some(comparison(&point.finding(expectation)?.expectation)?.bound);
         let bounds: Vec<Option<f64>> = self.verdicts.iter().map(bound_at).collect();
         let name = if self.chart.bounds.len() == 1 { "bound".to_string() } else { format!("bound of {}", one_line(expectation)) };
         let Some(&first) = bounds.iter().flatten().next() else { return };

@@ -3,8 +3,8 @@
 
 use super::measure::{SweepMeasure, statistic_name};
 use crate::figures::labels;
+use crate::sweep::Manifest;
 use crate::sweep::point_measures::FAILED;
-use crate::sweep::{Finding, Manifest, PointVerdict};
 use quorate_run::run::Unanswered;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use quorate_scenario::metrics::{Trait, Unit};
@@ -189,10 +189,6 @@ impl Shown {
 /// Finds an expectation by its name or by `expect.NAME`.
 pub(super) fn find_expectation<'e>(expectations: &'e [Expectation], text: &str) -> Option<&'e Expectation> {
     expectations.iter().find(|expectation| expectation.name == text || Some(&*expectation.name) == text.strip_prefix("expect."))
-}
-
-pub(super) fn finding<'v>(point: &'v PointVerdict, name: &str) -> Option<&'v Finding> {
-    point.findings.iter().find(|finding| finding.is_declared && finding.expectation.name == name)
 }
 
 pub(super) fn comparison(expectation: &Expectation) -> Option<&Comparison> {

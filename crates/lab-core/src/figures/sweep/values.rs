@@ -1,7 +1,7 @@
 //! Reads what a figure or a table of a sweep shows at each of its points.
 
 use super::measure::{Read, SweepMeasure, share_of_runs};
-use super::shown::{Shown, comparison, finding};
+use super::shown::{Shown, comparison};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded};
 use crate::sweep::{Manifest, PointVerdict};
 use quorate_run::measure::{Concern, Estimate, Statistics, Unanswered};
@@ -68,7 +68,7 @@ impl Values {
 
 /// The value of a check is the share of the runs that violate it.
 fn judged_value(point: &PointVerdict, name: &str, runs: u64) -> Option<Estimate> {
-    let finding = finding(point, name).or(point.only_measured.iter().find(|finding| finding.expectation.name == name))?;
+    let finding = point.finding(name).or(point.only_measured.iter().find(|finding| finding.expectation.name == name))?;
     if comparison(&finding.expectation).is_none() {
         return Some(Estimate { caveats: point.caveats.concerning(Concern::ANY), ..share_of_runs(finding.verdict.failed, runs) });
     }

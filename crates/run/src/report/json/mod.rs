@@ -5,8 +5,9 @@ mod monitoring;
 mod single_run;
 
 use crate::measure::{Estimate, RunRow};
+use crate::run::judgement::Finding;
 use crate::run::{CheckSummary, OperationLatencies, Overloaded, RunSummary};
-use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied};
+use quorate_scenario::expect::NotApplied;
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::Summary;
@@ -32,17 +33,31 @@ impl RunRow {
     }
 }
 
+impl Finding {
+    pub fn to_json(&self, first_seed: u64) -> Value {
+        let Finding { expectation, verdict, estimate, .. } = self;
+        json!({
+            "name": expectation.name,
+            "text": expectation.text,
+            "verdict": verdict.standing.name(),
+            "observed": verdict.observed,
+            "value": verdict.value.map(number_json),
+            "interval": verdict.interval.map(interval_json),
+            "failed": verdict.failed,
+            "undecided": verdict.undecided,
+            "first_failed_seed": verdict.first_failed.map(|index| first_seed + index as u64),
+            "estimate": estimate.as_ref().map(Estimate::to_json),
+        })
+    }
+}
+
 impl RunSummary<'_> {
     pub fn to_json(&self) -> Value {
         let plan = self.plan;
-        let multi_run_fields = |result: &ExpectationVerdict| {
-            into_map(json!({
-                "value": result.value.map(number_json),
-                "interval": result.interval.map(interval_json),
-                "failed": result.failed,
-                "undecided": result.undecided,
-                "first_failed_seed": result.first_failed.map(|index| self.first_seed + index as u64),
-            }))
+        let expectation_json = |finding: &Finding| {
+            let mut entry = finding.to_json(self.first_seed);
+            entry["verdict"] = finding.verdict.status_name().into();
+            entry
         };
         let metrics = self.metrics.iter().take(metrics::for_protocol(plan.protocol.0).count());
         let metrics = metrics.map(|(name, summary)| (name.to_string(), summary));
@@ -58,7 +73,7 @@ impl RunSummary<'_> {
             "digest": self.digest.to_string(),
             "verdict": self.verdict.name(),
             "first_failed_seed": self.first_failed_seed,
-            "expectations": expectations_json(plan, &self.expectations, multi_run_fields),
+            "expectations": self.findings.iter().filter(|finding| finding.is_declared).map(expectation_json).collect::<Value>(),
             "checks": self.checks.iter().map(check_summary_json).collect::<Vec<_>>(),
             "judged_checks": self.judged_check_count(),
             "metrics": metrics,
@@ -81,9 +96,6 @@ impl RunSummary<'_> {
     fn add_notes_to_json(&self, report: &mut Value) {
         self.marks.add_to_json(report);
         report["diagnoses"] = self.diagnoses.to_json();
-        for (index, estimate) in self.estimates.iter().enumerate() {
-            report["expectations"][index]["estimate"] = estimate.as_ref().map(Estimate::to_json).into();
-        }
         let estimates = self.distributions.iter().map(|distribution| (distribution.name.clone(), distribution.to_json()));
         report["estimates"] = estimates.collect::<Map<_, _>>().into();
         for distribution in self.distributions.iter().filter(|distribution| distribution.mean.coverage.never > 0) {
@@ -107,21 +119,6 @@ pub fn pooled_latencies_json(operations: &OperationLatencies) -> Value {
 
 fn into_map(value: Value) -> Map<String, Value> {
     value.as_object().cloned().unwrap_or_default()
-}
-
-/// Returns one object per expectation, holding its verdict and the result of `extra_fields`.
-fn expectations_json(
-    plan: &Plan,
-    results: &[ExpectationVerdict],
-    extra_fields: impl Fn(&ExpectationVerdict) -> Map<String, Value>,
-) -> Vec<Value> {
-    let expectation_json = |(Expectation { name, text, .. }, result): (&Expectation, &ExpectationVerdict)| {
-        let verdict = result.status_name();
-        let mut entry = into_map(json!({ "name": name, "text": text, "verdict": verdict, "observed": result.observed }));
-        entry.extend(extra_fields(result));
-        entry.into()
-    };
-    plan.expectations.iter().zip(results).map(expectation_json).collect()
 }
 
 fn check_summary_json(check: &CheckSummary) -> Value {

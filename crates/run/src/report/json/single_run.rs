@@ -1,7 +1,7 @@
 //! Serializes the report of a single run as JSON.
 
 use super::monitoring::monitoring_json;
-use super::{SCHEMA, expectations_json, into_map, metrics_json};
+use super::{SCHEMA, into_map, metrics_json};
 use crate::report::access::{self, OperationCounts};
 use crate::report::diagnoses::account_json;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
@@ -44,7 +44,9 @@ impl RunReport<'_> {
             "seed": self.seed,
             "digest": outcome.digest.to_string(),
             "verdict": self.verdict.name(),
-            "expectations": expectations_json(plan, &self.expectations, |_| Map::new()),
+            "expectations": plan.expectations.iter().zip(&self.expectations).map(|(it, result)| {
+                json!({ "name": it.name, "text": it.text, "verdict": result.status_name(), "observed": result.observed })
+            }).collect::<Value>(),
             "checks": self.checks.iter().zip(self.findings()).map(|(check, finding)| check_json(check, &finding)).collect::<Vec<_>>(),
             "judged_checks": self.judged_check_count(),
             "obstacle": outcome.faults().obstacle().map(|obstacle| obstacle.to_string()),

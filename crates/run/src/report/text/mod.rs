@@ -130,10 +130,10 @@ struct CheckResult<'a> {
 
 /// Explains a failed or undecided verdict by its first cause (an expectation or a check) and the number of further causes. Uses
 /// only the first line of the evidence, which summarises the problem.
-fn describe_causes(
+fn describe_causes<'v>(
     plan: &Plan,
     verdict: VerdictStatus,
-    expectations: &[ExpectationVerdict],
+    expectations: impl IntoIterator<Item = &'v ExpectationVerdict>,
     checks: &[CheckResult<'_>],
 ) -> String {
     let expectations = plan.expectations.iter().zip(expectations).filter(|(_, result)| result.standing == verdict);
@@ -154,7 +154,8 @@ fn describe_causes(
 }
 
 /// Formats the number of expectations and checks that held.
-fn describe_held_counts(expectations: &[ExpectationVerdict], checks: &[CheckResult<'_>]) -> String {
+fn describe_held_counts<'v>(verdicts: impl IntoIterator<Item = &'v ExpectationVerdict>, checks: &[CheckResult<'_>]) -> String {
+    let expectations = Vec::from_iter(verdicts);
     let check_count = checks.iter().filter(|check| check.is_judged).count() as u64;
     if check_count == 0 && expectations.is_empty() {
         return "only measured: nothing is expected, and no check had a case".to_string();

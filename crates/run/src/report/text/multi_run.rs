@@ -66,8 +66,10 @@ impl RunSummary<'_> {
     fn reason(&self) -> String {
         let checks = self.check_results();
         match self.verdict {
-            VerdictStatus::Held => describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &checks)),
-            verdict => describe_causes(self.plan, verdict, &self.expectations, &checks),
+            VerdictStatus::Held => {
+                describe_held(self.plan, self.seeds, &describe_held_counts(self.expectation_verdicts(), &checks))
+            }
+            verdict => describe_causes(self.plan, verdict, self.expectation_verdicts(), &checks),
         }
     }
 
@@ -82,7 +84,7 @@ impl RunSummary<'_> {
     }
 
     fn verdicts(&self, style: Style) -> String {
-        let expectations = self.plan.expectations.iter().zip(&self.expectations).map(|(expectation, result)| {
+        let expectations = self.expectations().map(|(expectation, result)| {
             let observation = format!("{}: {}", one_line(&expectation.text), result.observed);
             verdict_line(style, result.standing, &expectation.name, &observation)
         });

@@ -27,7 +27,7 @@ use quorate_run::run::hangs::has_any_run_hung;
 use quorate_run::run::reservations::reservations;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{CheckSummary, RunFailure};
-use quorate_run::run::{PlanRuns, RunSummary};
+use quorate_run::run::{PlanRuns, RunSummary, judgement};
 use quorate_scenario::expect::proviso::NotApplied;
 use quorate_scenario::expect::relative::RelativeBound;
 use quorate_scenario::expect::{Claim, VerdictStatus};
@@ -324,8 +324,7 @@ fn describe_file(
 
 /// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
 fn count_missed_runs(report: &RunSummary<'_>, case: &Case) -> Option<u64> {
-    let mut judged = report.plan.expectations.iter().zip(&report.expectations);
-    let (expectation, verdict) = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref())?;
+    let judgement::Finding { expectation, verdict, .. } = report.finding(case.expectation.as_ref()?)?;
     let has_count = matches!(expectation.claim, Claim::Compare(_)) && expectation_of_one_run(expectation).is_some();
     // A single run leaves a rate undecided, and is not counted.
     let is_counted = case.standing == VerdictStatus::Failed || case.standing == VerdictStatus::Undecided && report.seeds > 1;

@@ -144,7 +144,7 @@ impl RunSummary<'_> {
     fn overview_beside(&self, parts: &PartTables<'_>) -> Overview {
         let findings = self.causes();
         let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
-            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
+            describe_held(self.plan, self.seeds, &describe_held_counts(self.expectation_verdicts(), &self.check_results()))
         });
         let faults = if self.plan.nemesis.is_some() {
             ", under random faults"
@@ -245,8 +245,7 @@ impl RunSummary<'_> {
         };
         let mut findings: Vec<Cause> = checks.into_iter().map(finding).collect();
         if findings.is_empty() {
-            let expectation_results = self.plan.expectations.iter().zip(&self.expectations);
-            let expectation_results = expectation_results.filter(|(_, result)| result.standing == self.verdict);
+            let expectation_results = self.expectations().filter(|(_, result)| result.standing == self.verdict);
             findings.extend(
                 expectation_results
                     .map(|(expectation, result)| expectation_finding(expectation, result, self.estimate_of(&expectation.name))),
@@ -258,7 +257,7 @@ impl RunSummary<'_> {
     /// Lists the expectations that did not hold, unless the evidence has told of them, and then the statistics that did.
     fn expectation_lines(&self, style: Style) -> String {
         let shown_max = if self.plan.draws.is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
-        let mut ordered: Vec<_> = self.plan.expectations.iter().zip(&self.expectations).collect();
+        let mut ordered: Vec<_> = self.expectations().collect();
         ordered.retain(|(expectation, result)| result.standing != VerdictStatus::Held || !expectation.claim.binds_each_run());
         let told = Vec::from_iter(self.causes().iter().take(1 + FURTHER_FAILURES_MAX).filter_map(|cause| cause.check));
         ordered.retain(|(expectation, result)| {
