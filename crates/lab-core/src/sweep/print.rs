@@ -212,7 +212,14 @@ const INTERVALS_NOTE: &str = "Parentheses show 95 % confidence intervals (order 
 /// Formats a Markdown document with the verdicts and the failed runs of all points, followed by a table for each metric that has a
 /// nonzero value. `verdicts` is empty if they are unknown.
 pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict], digest: &str) -> String {
-    let mut text = missing_evidence_note(verdicts).map_or(String::new(), |note| format!("\n{note}\n"));
+    let runs = format_count(manifest.rows());
+    let mut text = format!("# {}\n\n{runs} runs: {} points, ", manifest.scenario, format_count(manifest.points()));
+    let last_seed = manifest.first_seed + (manifest.seeds - 1);
+    text += &format!("seeds {} to {last_seed} each. Digest {digest}.\n", manifest.first_seed);
+    for set in &manifest.set {
+        text += &format!("Set: {}.\n", escape::markdown_code(set));
+    }
+    text.extend(missing_evidence_note(verdicts).map(|note| format!("\n{note}\n")));
     if !verdicts.is_empty() {
         text +=
             &format!("\nPoints: {}.\n{}", count_verdicts(verdicts), section("Verdicts", &grid_of_findings(manifest, verdicts)));
@@ -221,24 +228,6 @@ pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], verdicts: &[Poi
         text += &section("Runs", &grid_of_runs(manifest, points));
     }
     text.extend(grid_of_pooled_latencies(manifest, points, verdicts).map(|grid| section("Pooled latencies", &grid)));
-    format_markdown(manifest, points, verdicts, digest, &text)
-}
-
-fn format_markdown(
-    manifest: &Manifest,
-    points: &[PointSummary],
-    verdicts: &[PointVerdict],
-    digest: &str,
-    first_sections: &str,
-) -> String {
-    let runs = format_count(manifest.rows());
-    let mut text = format!("# {}\n\n{runs} runs: {} points, ", manifest.scenario, format_count(manifest.points()));
-    let last_seed = manifest.first_seed + (manifest.seeds - 1);
-    text += &format!("seeds {} to {last_seed} each. Digest {digest}.\n", manifest.first_seed);
-    for set in &manifest.set {
-        text += &format!("Set: {}.\n", escape::markdown_code(set));
-    }
-    text += first_sections;
     for (index, column) in manifest.columns.iter().enumerate() {
         text.extend(grid_of_metric(manifest, index, points, verdicts).map(|grid| section(&column.name, &grid)));
     }
