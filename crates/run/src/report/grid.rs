@@ -1,17 +1,18 @@
-//! A table of texts, with one writer for each of text, Markdown, HTML and CSV.
+//! A table of texts, with one writer for each of text, Markdown, HTML, LaTeX and CSV.
 
 use super::html::escape_markup;
+use super::latex::{Column, Tabular, Text};
 use super::text::layout::paragraph;
 use crate::measure::MARK;
 use quorate_scenario::escape::{csv, markdown, one_line};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Grid {
     pub headings: Vec<String>,
     pub rows: Vec<Vec<String>>,
     notes: Vec<String>,
     /// The columns that are aligned on the right.
-    numeric_columns: Vec<usize>,
+    pub numeric_columns: Vec<usize>,
     /// The column whose verdict colours its row on a page.
     pub verdict_column: Option<usize>,
 }
@@ -46,20 +47,30 @@ impl Grid {
     /// Removes the columns that have no text in any row.
     pub fn without_empty_columns(self) -> Grid {
         let is_used = |column: &usize| self.rows.iter().any(|row| !row[*column].is_empty());
-        let used: Vec<usize> = (0..self.headings.len()).filter(is_used).collect();
+        self.with_columns(&Vec::from_iter((0..self.headings.len()).filter(is_used)))
+    }
+
+    pub fn with_columns(&self, used: &[usize]) -> Grid {
         let select = |line: &Vec<String>| used.iter().map(|column| line[*column].clone()).collect();
         Grid {
             headings: select(&self.headings),
             rows: self.rows.iter().map(select).collect(),
             numeric_columns: (0..used.len()).filter(|index| self.numeric_columns.contains(&used[*index])).collect(),
             verdict_column: used.iter().position(|column| Some(*column) == self.verdict_column),
-            notes: self.notes,
+            notes: self.notes.clone(),
         }
     }
 
     /// The headings and the rows.
     fn lines(&self, escape: fn(&str) -> String) -> impl Iterator<Item = Vec<String>> {
         [&self.headings].into_iter().chain(&self.rows).map(move |line| line.iter().map(|cell| escape(cell)).collect())
+    }
+
+    /// The width of each column in [`Grid::to_text`].
+    pub fn column_widths(&self) -> Vec<usize> {
+        let lines = || [&self.headings].into_iter().chain(&self.rows);
+        let width_of = |column: usize| lines().map(|line| one_line(&line[column]).chars().count()).max().unwrap_or(0);
+        (0..self.headings.len()).map(width_of).collect()
     }
 
     /// That of the widest row in [`Grid::to_text`].
@@ -73,15 +84,13 @@ impl Grid {
     }
 
     pub fn to_text_after(&self, indent: &str) -> String {
-        let lines: Vec<Vec<String>> = self.lines(|cell| one_line(cell).into_owned()).collect();
-        let width_of = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
-        let widths: Vec<usize> = (0..self.headings.len()).map(width_of).collect();
+        let widths = self.column_widths();
         let pad = |(column, cell): (usize, &String)| match (self.numeric_columns.contains(&column), widths[column]) {
             (true, width) => format!("{cell:>width$}"),
             (false, width) => format!("{cell:width$}"),
         };
         let mut text = String::new();
-        for line in &lines {
+        for line in self.lines(|cell| one_line(cell).into_owned()) {
             text += format!("{indent}{}", line.iter().enumerate().map(pad).collect::<Vec<_>>().join("  ")).trim_end();
             text.push('\n');
         }
@@ -104,6 +113,16 @@ impl Grid {
         // At the start of a line, a mark would begin a list.
         let note = |note: &String| format!("\n{}{}\n", if note.starts_with(MARK) { "\\" } else { "" }, markdown(note));
         lines.into_iter().chain(self.notes.iter().map(note)).collect()
+    }
+
+    /// For LaTeX. The first column identifies a row. Leaves out the notes.
+    pub fn to_tabular(&self, title: Option<String>) -> Tabular {
+        let column = |(index, heading): (usize, &String)| {
+            let is_numeric = self.numeric_columns.contains(&index);
+            let text = if is_numeric { Text::quantity } else { Text::plain };
+            Column::new(heading, is_numeric, self.rows.iter().map(|row| text(if row[index] == "-" { "–" } else { &row[index] })))
+        };
+        Tabular { title, columns: self.headings.iter().enumerate().map(column).collect(), key_count: 1, headings: Vec::new() }
     }
 
     /// Leaves out the notes.

@@ -1,8 +1,9 @@
-//! Formats the cells of a comparison as columns of text, grouped into blocks. The text, Markdown and HTML reports print these.
+//! Formats the cells of a comparison as one grid for each block of columns.
 
 use super::report::Cells;
 use super::{Comparison, QuantityKind};
 use crate::table::{Cell, CellVerdict};
+use quorate_run::report::grid::Grid;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_count, format_value};
 
@@ -10,45 +11,37 @@ use quorate_scenario::numbers::{format_count, format_value};
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Block {
     pub(super) heading: Option<String>,
-    pub(super) columns: Vec<TextColumn>,
-}
-
-#[derive(Clone, PartialEq, Debug)]
-pub(super) struct TextColumn {
-    pub(super) name: String,
-    pub(super) is_numeric: bool,
-    /// The index of the quantity, if the column has its measured values.
-    pub(super) quantity: Option<usize>,
-    /// One text for each row.
-    pub(super) cells: Vec<String>,
+    /// The first column names the mechanisms.
+    pub(super) grid: Grid,
+    /// For each column of the grid, the index of the quantity if the column has its measured values.
+    pub(super) quantities: Vec<Option<usize>>,
 }
 
 impl Comparison {
     pub(super) fn blocks(&self, rows: &[usize], cells: &Cells) -> Vec<Block> {
+        let mut names = Grid::new(["mechanism"]);
+        rows.iter().for_each(|&row| names.add_row([self.mechanisms[row].name()]));
         let mut blocks: Vec<Block> = Vec::new();
         for (index, quantity) in self.quantities.iter().enumerate() {
-            let column = |name: &str, is_numeric: bool, text: &dyn Fn(usize, &Cell) -> String| TextColumn {
-                name: name.to_string(),
-                quantity: None,
-                is_numeric,
-                cells: rows.iter().map(|&row| text(row, &cells[&(row, index)].cell)).collect(),
+            if blocks.is_empty() || quantity.section.is_some() {
+                blocks.push(Block { heading: quantity.section.clone(), grid: names.clone(), quantities: vec![None] });
+            }
+            let Block { grid, quantities, .. } = blocks.last_mut().expect("the first quantity starts a block");
+            quantities.push(Some(index));
+            let mut add_column = |name: &str, is_numeric: bool, text: &dyn Fn(usize, &Cell) -> String| {
+                grid.numeric_columns.extend(is_numeric.then_some(grid.headings.len()));
+                grid.headings.push(name.to_string());
+                grid.rows.iter_mut().zip(rows).for_each(|(line, &row)| line.push(text(row, &cells[&(row, index)].cell)));
             };
-            let mut columns = vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| {
-                format_with_interval(cell, quantity.kind)
-            })];
-            columns[0].quantity = Some(index);
+            add_column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| format_with_interval(cell, quantity.kind));
             if quantity.shows_closed_form {
                 let formula = |row| self.formula((row, index)).map(|formula| formula.text().replace(['*', ' '], ""));
-                columns.push(column("closed form", false, &|row, _| formula(row).unwrap_or_else(|| "-".to_string())));
+                add_column("closed form", false, &|row, _| formula(row).unwrap_or_else(|| "-".to_string()));
             }
             if quantity.shows_claimed {
-                columns
-                    .push(column("claimed", true, &|_, cell| cell.claimed.clone().map(|(_, shown)| shown).unwrap_or_default()));
+                add_column("claimed", true, &|_, cell| cell.claimed.clone().map(|(_, shown)| shown).unwrap_or_default());
             }
-            match blocks.last_mut() {
-                Some(block) if quantity.section.is_none() => block.columns.extend(columns),
-                _ => blocks.push(Block { heading: quantity.section.clone(), columns }),
-            }
+            quantities.resize(grid.headings.len(), None);
         }
         blocks
     }

@@ -11,7 +11,6 @@ mod cost;
 mod evidence;
 mod faults;
 mod grid;
-mod latex;
 mod plan;
 mod prices;
 mod print;

@@ -1,23 +1,22 @@
-//! Formats a comparison (a table of protocols against quantities) as text, Markdown or HTML, and adds its claims to the JSON.
+//! Formats a comparison (a table of protocols against quantities) as text, Markdown, HTML or LaTeX, and adds its claims to JSON.
 
 use super::claims::ClaimVerdict;
-use super::grid::{TextColumn, format_cell};
+use super::grid::{Block, format_cell};
 use super::{ComparisonReport, QuantityReport};
 use crate::table::{Basis, TableReport};
 use quorate_run::report::grid::Grid;
 use quorate_run::report::html::escape_markup;
+use quorate_run::report::latex::Tabular;
 use quorate_run::report::text::layout::{WIDTH, paragraph};
 use quorate_scenario::escape::{markdown, one_line};
 use quorate_scenario::numbers::count_with_noun;
 use serde_json::{Value, json};
 
-const GAP: &str = "  ";
-
 impl ComparisonReport {
     pub(in crate::table) fn to_text(&self, report: &TableReport) -> String {
         let mut text = paragraph(&format!("{}: ", report.name), report.question.as_ref().unwrap_or(&report.summary));
         text.extend(report.setting.describe().map(|setting| paragraph("Parameters: ", &setting)));
-        text += &self.matrix_text(report);
+        text += &self.matrix_text();
         if !self.claims.is_empty() {
             text += "\nCommon claims\n";
         }
@@ -32,24 +31,24 @@ impl ComparisonReport {
     }
 
     /// Formats the blocks of columns, each preceded by an empty line. Columns that exceed the line width continue below.
-    pub fn matrix_text(&self, report: &TableReport) -> String {
-        let names = report.rows.iter().map(|row| row.name.clone()).collect();
-        let names = TextColumn { name: String::new(), is_numeric: false, quantity: None, cells: names };
+    pub fn matrix_text(&self) -> String {
         let mut text = String::new();
         for block in &self.blocks {
             text.push('\n');
             text.extend(block.heading.iter().map(|heading| paragraph("", heading)));
-            let mut columns = vec![&names];
+            let grid = with_two_heading_lines(&block.grid);
+            let (widths, mut columns) = (grid.column_widths(), vec![0]);
+            // The headings may leave their first line empty.
+            let format = |columns: &[usize]| grid.with_columns(columns).to_text().trim_start_matches('\n').to_string();
             // A closed form or a claim stays beside its measured values.
-            for group in block.columns.chunk_by(|_, next| next.quantity.is_none()) {
-                let width: usize = columns.iter().copied().chain(group).map(|column| GAP.len() + column_width(column)).sum();
-                if columns.len() > 1 && width > WIDTH {
-                    text += &(format_columns(&columns) + "\n");
+            for group in Vec::from_iter(1..widths.len()).chunk_by(|_, &next| block.quantities[next].is_none()) {
+                if columns.len() > 1 && columns.iter().chain(group).map(|&column| 2 + widths[column]).sum::<usize>() > WIDTH {
+                    text += &(format(&columns) + "\n");
                     columns.truncate(1);
                 }
                 columns.extend(group);
             }
-            text += &format_columns(&columns);
+            text += &format(&columns);
         }
         text
     }
@@ -65,13 +64,7 @@ impl ComparisonReport {
         text.extend(report.setting.sentence().map(|sentence| format!("\n{}\n", markdown(&sentence))));
         for block in &self.blocks {
             text.extend(block.heading.iter().map(|heading| format!("\n{}\n", markdown(heading))));
-            let numeric = block.columns.iter().zip(1..).filter(|(column, _)| column.is_numeric).map(|(_, index)| index);
-            let mut grid = Grid::new(["mechanism"].into_iter().chain(block.columns.iter().map(|column| &*column.name)))
-                .with_numbers_in(numeric);
-            for (index, row) in report.rows.iter().enumerate() {
-                grid.add_row([&row.name].into_iter().chain(block.columns.iter().map(|column| &column.cells[index])));
-            }
-            text += &format!("\n{}", grid.to_markdown());
+            text += &format!("\n{}", block.grid.to_markdown());
         }
         text.push('\n');
         for claim in &self.claims {
@@ -85,28 +78,25 @@ impl ComparisonReport {
 
     pub(crate) fn to_html(&self, report: &TableReport, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
         let mut text = String::new();
-        for block in &self.blocks {
-            text.extend(block.heading.iter().map(|heading| format!("<h3>{}</h3>\n", escape_markup(heading))));
-            let cells = |tag: &str, content: &mut dyn FnMut(&TextColumn) -> String| -> String {
-                let cell = |column: &TextColumn| {
-                    let alignment = if column.is_numeric { "right" } else { "left" };
+        for Block { heading, grid, quantities } in &self.blocks {
+            text.extend(heading.iter().map(|heading| format!("<h3>{}</h3>\n", escape_markup(heading))));
+            let cells = |tag: &str, content: &mut dyn FnMut(usize) -> String| -> String {
+                let cell = |column: usize| {
+                    let alignment = if grid.numeric_columns.contains(&column) { "right" } else { "left" };
                     format!("<{tag} style=\"text-align:{alignment}\">{}</{tag}>", content(column))
                 };
-                block.columns.iter().map(cell).collect()
+                (1..grid.headings.len()).map(cell).collect()
             };
             text += "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\">";
-            text += &format!(
-                "<thead><tr><th>mechanism</th>{}</tr></thead>\n<tbody>",
-                cells("th", &mut |column| escape_markup(&column.name))
-            );
-            for (index, row) in report.rows.iter().enumerate() {
-                let name = escape_markup(&row.name);
-                let mut content = |column: &TextColumn| {
-                    let value = escape_markup(&column.cells[index]);
-                    let target = column.quantity.and_then(|quantity| link(&row.name, quantity));
+            let headings = cells("th", &mut |column| escape_markup(&grid.headings[column]));
+            text += &format!("<thead><tr><th>mechanism</th>{headings}</tr></thead>\n<tbody>");
+            for row in &grid.rows {
+                let mut content = |column: usize| {
+                    let value = escape_markup(&row[column]);
+                    let target = quantities[column].and_then(|quantity| link(&row[0], quantity));
                     target.map_or(value.clone(), |id| format!("<a href=\"#{id}\">{value}</a>"))
                 };
-                text += &format!("<tr><th scope=\"row\">{name}</th>{}</tr>\n", cells("td", &mut content));
+                text += &format!("<tr><th scope=\"row\">{}</th>{}</tr>\n", escape_markup(&row[0]), cells("td", &mut content));
             }
             text += "</tbody></table></div>\n";
         }
@@ -122,6 +112,12 @@ impl ComparisonReport {
             text += &format!("<li>{}</li>\n", escape_markup(&note));
         }
         text + "</ul>\n"
+    }
+
+    pub(in crate::table) fn tabulars_and_notes(&self, report: &TableReport) -> (Vec<Tabular>, Vec<String>) {
+        let tabulars = self.blocks.iter().map(|block| block.grid.to_tabular(block.heading.clone()));
+        let claims = self.claims.iter().map(|claim| format!("Common claim ({}): {}", claim.outcome.name(), claim_text(claim)));
+        (tabulars.collect(), claims.chain(notes(report)).collect())
     }
 
     pub(in crate::table) fn extend_json(&self, report: &TableReport, document: &mut Value) {
@@ -144,12 +140,12 @@ fn describe_runs(report: &TableReport) -> String {
     format!("{}{legend}.", count_with_noun(report.runs, "run"))
 }
 
-pub(super) fn claim_text(claim: &ClaimVerdict) -> String {
+fn claim_text(claim: &ClaimVerdict) -> String {
     format!("\"{}\" {}", claim.statement, claim.evidence)
 }
 
 /// Collects the cells' notes, then the lines of the table's note. Drops duplicates within a row, whose cells share runs.
-pub(super) fn notes(report: &TableReport) -> Vec<String> {
+fn notes(report: &TableReport) -> Vec<String> {
     let mut notes = Vec::new();
     for row in &report.rows {
         let mut seen = Vec::new();
@@ -166,30 +162,17 @@ pub(super) fn notes(report: &TableReport) -> Vec<String> {
     notes
 }
 
-/// Splits a column's name into two lines of similar length. A name that is no wider than the cells stays on the second line.
-fn heading_lines(column: &TextColumn) -> [String; 2] {
-    let name = one_line(&column.name);
-    let splits = name.match_indices(' ').map(|(at, _)| [name[..at].to_string(), name[at + 1..].to_string()]);
-    let best = splits.min_by_key(|lines| lines.iter().map(|line| line.chars().count()).max());
-    best.filter(|_| name.chars().count() > cells_width(column)).unwrap_or_else(|| [String::new(), name.to_string()])
-}
-
-fn cells_width(column: &TextColumn) -> usize {
-    column.cells.iter().map(|cell| one_line(cell).chars().count()).max().unwrap_or(0)
-}
-
-fn column_width(column: &TextColumn) -> usize {
-    heading_lines(column).iter().map(|line| line.chars().count()).fold(cells_width(column), usize::max)
-}
-
-fn format_columns(columns: &[&TextColumn]) -> String {
-    let mut lines = vec![String::new(); 2 + columns[0].cells.len()];
-    for column in columns {
-        let (heading, width) = (heading_lines(column), column_width(column));
-        for (line, text) in lines.iter_mut().zip(heading.iter().chain(&column.cells)) {
-            let text = one_line(text);
-            *line += &if column.is_numeric { format!("{GAP}{text:>width$}") } else { format!("{GAP}{text:width$}") };
-        }
+/// Splits each heading into two lines of similar length. A heading that is no wider than its cells stays on the second line.
+fn with_two_heading_lines(grid: &Grid) -> Grid {
+    let mut split = grid.clone();
+    split.headings.fill(String::new());
+    split.rows.insert(0, split.headings.clone());
+    for (column, cells_width) in split.column_widths().into_iter().enumerate().skip(1) {
+        let name = one_line(&grid.headings[column]);
+        let splits = name.match_indices(' ').map(|(at, _)| [&name[..at], &name[at + 1..]]);
+        let best = splits.min_by_key(|lines| lines.iter().map(|line| line.chars().count()).max());
+        let [first, second] = best.filter(|_| name.chars().count() > cells_width).unwrap_or(["", &name]);
+        (split.headings[column], split.rows[0][column]) = (first.to_string(), second.to_string());
     }
-    lines.iter().map(|line| line.trim_end()).filter(|line| !line.is_empty()).map(|line| format!("{line}\n")).collect()
+    split
 }

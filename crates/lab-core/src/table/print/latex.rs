@@ -2,7 +2,6 @@
 
 use super::{CellText, DisplayUnit, text, verdict_name};
 use crate::table::{Cell, GrowthFit, GrowthOrder, RowReport, TableReport};
-use quorate_run::report::grid::Grid;
 use quorate_run::report::latex::{Column, Document, Tabular, Text};
 use quorate_scenario::numbers::count_with_noun;
 
@@ -10,8 +9,8 @@ impl TableReport {
     /// The report as floats, which need the package `booktabs`.
     pub fn to_latex(&self) -> String {
         let (tabulars, mut notes) = match &self.comparison {
-            Some(comparison) => (comparison.tabulars(self), comparison.latex_notes(self)),
-            None if self.is_museum => (vec![self.bugs_tabular()], self.note.iter().cloned().collect()),
+            Some(comparison) => comparison.tabulars_and_notes(self),
+            None if self.is_museum => (vec![self.bugs_grid().to_tabular(None)], self.note.iter().cloned().collect()),
             None => ([self.cells_tabular()].into_iter().chain(self.growth_tabular()).collect(), self.grouped_notes()),
         };
         notes.extend(self.setting.sentence());
@@ -61,15 +60,6 @@ impl TableReport {
             column("verdict", false, &|fit| Some(Text::plain(verdict_name(&fit.cell)))),
         ];
         (!fits.is_empty()).then_some(Tabular { title: None, columns, key_count: 1, headings: Vec::new() })
-    }
-
-    fn bugs_tabular(&self) -> Tabular {
-        let Grid { headings, rows, .. } = self.bugs_grid();
-        let column = |index: usize| {
-            let text = if index == 0 { Text::plain } else { Text::quantity };
-            Column::new(&headings[index], index > 0, rows.iter().map(|line| text(&line[index])))
-        };
-        Tabular { title: None, columns: (0..headings.len()).map(column).collect(), key_count: 1, headings: Vec::new() }
     }
 
     /// Like [`TableReport::notes`], but a note that several cells of a row share appears once.

@@ -4,6 +4,7 @@ use super::{CellText, verdict_name};
 use crate::table::report::RowReport;
 use crate::table::{Cell, CellVerdict, TableReport};
 use quorate_engine::groups::group_in_order;
+use quorate_run::report::grid::Grid;
 use quorate_run::report::text::layout::{WIDTH, paragraph};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::numbers::{count_with_noun, format_count};
@@ -90,33 +91,23 @@ fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> St
 
 /// Formats one line per cell of the row, omitting fields that are empty in all cells.
 fn format_cells(table: &TableReport, row: &RowReport) -> String {
-    let mut lines = vec![["", row.basis().heading(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
-    let is_left_out = |cell: &Cell| *cell == Cell::default();
-    for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| !is_left_out(cell)) {
+    let mut values = Grid::new([row.basis().heading(), "closed form", "measured", "95 % interval", ""]).with_numbers_in(0..4);
+    let mut names = vec![String::new()];
+    for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| **cell != Cell::default()) {
         let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
-        lines.push([one_line(column).into_owned(), claimed, closed_form, measured, interval, verdict_name(cell).to_string()]);
+        values.add_row([&*claimed, &closed_form, &measured, &interval, verdict_name(cell)]);
+        names.push(one_line(column).into_owned());
     }
-    let shown_fields: Vec<usize> = (1..6).filter(|&index| lines[1..].iter().any(|line| !line[index].is_empty())).collect();
-    let width = |index: usize| lines.iter().map(|line| line[index].chars().count()).max().unwrap_or(0);
-    let width_of_values: usize = shown_fields.iter().map(|&index| width(index) + 2).sum();
+    let values = values.without_empty_columns();
+    let room = (WIDTH - 4).saturating_sub(values.column_widths().iter().map(|width| width + 2).sum());
     // A name wider than this goes on a line of its own.
-    let name_width = width(0).min((WIDTH - 4).saturating_sub(width_of_values)).max(8);
+    let name_width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0).min(room).max(8);
     let mut text = String::new();
-    for line in &lines {
-        let name = if line[0].chars().count() > name_width {
-            text += &format!("    {}\n", line[0]);
-            ""
-        } else {
-            &line[0]
-        };
-        let mut output_line = format!("    {name:name_width$}");
-        for &index in &shown_fields {
-            let (cell, width) = (&line[index], width(index));
-            // The verdict (field 5) is left-aligned.
-            output_line += &if index == 5 { format!("  {cell}") } else { format!("  {cell:>width$}") };
+    for (mut name, line) in names.into_iter().zip(values.to_text().lines()) {
+        if name.chars().count() > name_width {
+            text += &format!("    {}\n", std::mem::take(&mut name));
         }
-        text += output_line.trim_end();
-        text.push('\n');
+        text += &format!("{}\n", format!("    {name:name_width$}{line}").trim_end());
     }
     text
 }

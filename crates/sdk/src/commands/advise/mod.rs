@@ -72,7 +72,7 @@ pub(crate) fn advise(loader: &Loader, flags: &AdviseFlags) -> Result<Status, Cli
     let best = cheapest(&assessments);
     print_as(
         flags.format,
-        || to_text(&requirements, &report, comparison, &assessments, &best),
+        || to_text(&requirements, comparison, &assessments, &best),
         || to_json(&requirements, &report, &assessments, &best),
     )
 }
@@ -218,7 +218,6 @@ fn explain_choice(choice: &Assessment<'_>, tied: &[&Assessment<'_>], assessments
 
 fn to_text(
     requirements: &Requirements,
-    report: &TableReport,
     comparison: &ComparisonReport,
     assessments: &[Assessment<'_>],
     best: &[&Assessment<'_>],
@@ -231,7 +230,7 @@ fn to_text(
         requirements.nodes
     );
     append_wrapped(&mut text, "", &introduction);
-    text += &comparison.matrix_text(report);
+    text += &comparison.matrix_text();
     text += "\nMeets the requirements?\n";
     let verdict = |assessment: &Assessment<'_>| match (&assessment.shortcomings[..], &assessment.gives_up[..]) {
         ([], []) => "yes".to_string(),
