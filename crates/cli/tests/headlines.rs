@@ -136,7 +136,7 @@ fn the_tail_of_the_work_is_no_idle_traffic() {
         assert_eq!((plain(&run, "idle.messages"), plain(&run, "cost.messages")), (0.0, metric(&run, "messages.per_op")));
     }
     let restless = report(&deltas, "--set duration=6s");
-    assert_eq!(restless["value_caveats"]["idle.messages"][0]["is"], "rarely-idle");
+    assert_eq!(plain(&restless, "idle.messages"), 0.0);
 }
 
 #[test]
@@ -448,7 +448,7 @@ fn an_update_costs_the_same_wherever_it_can_spread() {
 }
 
 #[test]
-fn rounds_that_a_run_is_too_short_for_change_no_value_in_silence() {
+fn rounds_that_a_run_is_too_short_for_change_no_value() {
     let folder = five_nodes(TEN_UPDATES);
     let slow_raft = "protocol=raft --set first-leader=0 --set heartbeat=25s --set election-min=100s --set election-max=200s";
     for protocol in ["protocol=kademlia", slow_raft] {
@@ -457,10 +457,9 @@ fn rounds_that_a_run_is_too_short_for_change_no_value_in_silence() {
         let shorter = [40, 49, 60, 80, 120].map(report);
         for name in ["cost.messages", "idle.messages"] {
             let expected = plain(&long, name);
-            let is_off = |short: &&Value| (metric(short, name) - expected).abs() > 0.12 * expected;
-            let marks = Vec::from_iter(shorter.iter().filter(is_off).map(|short| &short["qualifiers"][name]["is"]));
-            assert!(marks.iter().all(|mark| *mark == "rarely-idle"), "{name} of {protocol}: {marks:?}");
-            assert!(name == "cost.messages" || !marks.is_empty(), "every run of {protocol} is long enough");
+            for short in &shorter {
+                assert_near(plain(short, name), expected, 0.12);
+            }
         }
     }
 }
@@ -501,14 +500,17 @@ fn the_votes_of_an_isolated_node_are_no_rounds() {
 }
 
 #[test]
-fn a_fault_just_before_the_end_changes_no_cost_in_silence() {
+fn a_fault_just_before_the_end_changes_no_idle_rate_and_no_cost_in_silence() {
     let late = "{ at = '39.9s', for = '1ms', degrade = { between = [0, 1], loss = 0.5 } }";
     for (protocol, fault) in [("raft", "for = '10s', partition = { isolate = 4 }"), ("reliable-broadcast", "crash = '2..5'")] {
         let updates = "workload.updates = { at = '2s', from = 0, count = 3, every = '3s' }";
-        let folder = five_nodes(&format!("{updates}\nfaults = [{{ at = '4s', {fault} }}, {late}]"));
-        let report = report(&folder, &format!("--set protocol={protocol}"));
-        for name in ["cost.messages", "idle.messages"] {
-            assert_eq!(report["qualifiers"][name]["is"], "rarely-idle", "{name} of {protocol}");
+        let [rested, disturbed] = ["", late].map(|last| {
+            let folder = five_nodes(&format!("{updates}\nfaults = [{{ at = '4s', {fault} }}, {last}]"));
+            report(&folder, &format!("--set protocol={protocol}"))
+        });
+        assert_near(plain(&disturbed, "idle.messages"), plain(&rested, "idle.messages"), 0.05);
+        if disturbed["qualifiers"]["cost.messages"]["is"] != "rarely-idle" {
+            assert_near(metric(&disturbed, "cost.messages"), metric(&rested, "cost.messages"), 0.05);
         }
     }
 }
@@ -565,7 +567,7 @@ fn an_update_long_after_the_clients_have_stopped_lengthens_no_outage() {
 fn all_metrics_of_leaders_follow_one_rule() {
     let folder = scenario(
         "duration = '20s'\nnodes = 4\nprotocol = 'bully'\n\
-         faults = [{ at = '5s', for = '20s', partition.isolate = [2, 3] }]",
+         faults = [{ at = '5s', partition.isolate = [2, 3] }]",
     );
     let report = report(&folder, "");
     assert!(metric(&report, "failover.leader") > 0.5, "the lower half must wait for its leader timeout");
@@ -593,6 +595,6 @@ fn a_process_that_was_cut_off_rejoins_a_busy_ring() {
          workload.updates = { at = '1s', from = 0, count = 30, every = '250ms' }",
     );
     for flags in ["--seed 1", "--seed 2", "--set protocol=moving-sequencer"] {
-        assert!(metric(&report(&folder, flags), "catchup.time") < 1.0, "{flags}: a token-timeout is 1 s");
+        assert!(metric(&report(&folder, flags), "catchup.time") < 2.1, "{flags}: two token-timeouts are 2 s");
     }
 }

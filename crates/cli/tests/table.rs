@@ -47,7 +47,9 @@ fn cells(document: &Value) -> Vec<&Value> {
 
 #[test]
 fn fewer_seeds_never_make_a_claim_differ_by_chance() {
-    let document = json(&["table", &scenario("tables/all-succeed.toml"), "--seeds", "5", "--format", "json"]);
+    let table = fs::read_to_string(scenario("tables/all-succeed.toml")).unwrap();
+    let table = table.replace("3 sigma", "1%").replace("../patterns/coordination.toml", "patterns/coordination");
+    let document = run_table_as_json(&table, &["--seeds", "5"]);
     for cell in cells(&document) {
         assert_eq!(cell["verdict"], "undecided", "{cell}");
         assert!(cell["note"].as_str().unwrap().starts_with("too few seeds to decide: ran 5 of the "), "{cell}");
@@ -111,7 +113,7 @@ fn the_json_document_has_all_keys() {
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
         keys(cell),
-        "claimed closed_form measured interval verdict note overloaded unit tolerance failed_checks scenario set seeds first_seed digest estimate parameters"
+        "claimed closed_form measured interval verdict note overloaded unit tolerance failed_checks scenario parameters set seeds first_seed digest estimate"
     );
     assert_eq!((&cell["claimed"], &cell["closed_form"], &cell["unit"]), (&50.into(), &40.into(), &"".into()));
     assert_eq!((&cell["seeds"], &cell["first_seed"]), (&3.into(), &1.into()));

@@ -124,13 +124,17 @@ fn runs_in_which_clients_get_no_answer_support_no_guarantee() {
 
 #[test]
 fn a_cell_that_contradicts_its_closed_form_supports_no_claim() {
-    let claim = "claims = [{ says = 'Quadratic.', about = 'messages', values = { Raft = 'n^2' }, factor = 2 }]";
-    let folder = comparison(&["Raft"], &["messages"], claim);
-    let judged = |flags: &str| compare(&folder, flags)["claims"][0].clone();
-    let (usual, with_repeats) = (judged("--set latency=80ms"), judged("--set latency=80ms --set heartbeat=50ms"));
+    let judged = |closed_form: &str| {
+        let claim = "claims = [{ says = 'Quadratic.', about = 'messages', values = { mine = 'n^2' }, factor = 2 }]";
+        let mechanism =
+            format!("mechanisms = [{{ name = 'mine', protocol = 'multi-paxos', closed.messages = '{closed_form}' }}]");
+        compare(&comparison(&["mine"], &["messages"], &format!("{claim}\n{mechanism}")), "--set latency=80ms")["claims"][0]
+            .clone()
+    };
+    let (usual, contradicted) = (judged("2 * (n - 1)"), judged("n"));
     assert_eq!(usual["verdict"], "wrong");
-    assert_contains(usual["evidence"].as_str().unwrap(), &["Raft = 8 (claimed: 25)"]);
-    assert_eq!(with_repeats["verdict"], "untested", "{with_repeats}");
+    assert_contains(usual["evidence"].as_str().unwrap(), &["mine = 8 (claimed: 25)"]);
+    assert_eq!(contradicted["verdict"], "untested", "{contradicted}");
 }
 
 /// Its rows have a number for the size in the file, a formula, and a workload that needs five nodes.
@@ -141,9 +145,9 @@ source = "Nobody"
 note = "A round trip takes {2 * latency}."
 scenario = "order/mutex-cost"
 set = { protocol = { ricart-agrawala = { links = "given" } } }
-parameters = { nodes = 5, latency = "10ms" }
+parameters = { nodes = [5], latency = "10ms" }
 rows = [
-    { name = "figure", measure = "mutex.messages_per_entry", claimed = 8 },
+    { name = "figure", measure = "mutex.messages_per_entry", claimed = [8] },
     { name = "formula", measure = "mutex.messages_per_entry", claimed = "2 * (n - 1)" },
     { name = "fifth node", measure = "mutex.messages_per_entry", set = { "workload.updates[0].from" = 4 } },
 ]
@@ -192,7 +196,7 @@ fn every_export_states_its_parameters() {
     assert_eq!(document["overrides"], json!(["seed=3"]));
 
     let cell = &cells(&document, "ISIS, messages")[0];
-    let mut repeat = vec!["run", cell["scenario"].as_str().unwrap()];
+    let mut repeat = vec!["run", cell["scenario"].as_str().unwrap(), "--seeds", "1"];
     repeat.extend(items(&cell["set"]).iter().flat_map(|flag| ["--set", flag.as_str().unwrap()]));
     assert_eq!(folder.json(&repeat)["digest"], cell["digest"]);
 }

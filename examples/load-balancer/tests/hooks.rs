@@ -227,7 +227,7 @@ fn a_metric_of_the_protocol_wins_over_a_headline_measure() {
     let run = quorate::scenario(file).with(&WRAPPED).run();
     assert!(run.has_held());
     assert_eq!(Vec::from_iter(run.metrics().filter(|(name, _)| *name == "cost.messages")), [("cost.messages", Some(77.0))]);
-    assert_eq!(run.optional_metric("idle.messages"), Some(0.0));
+    assert!(run.optional_metric("idle.messages") > Some(0.0), "the servers keep reporting their load");
 }
 
 #[test]

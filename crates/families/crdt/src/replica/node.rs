@@ -294,7 +294,8 @@ impl Actor for Replica {
             (Dissemination::Direct, _) => usize::MAX,
             _ => rounds.fanout,
         };
-        if options.dissemination == Dissemination::Direct {
+        // Deltas are resent only until they are acknowledged, so those rounds would not run without updates.
+        if options.dissemination == Dissemination::Direct && options.replication != Replication::Delta {
             ctx.report_maintenance();
         }
         rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));

@@ -102,8 +102,7 @@ pub(super) fn key_metrics(
         CommonMetrics::Headlines if value_of(COST_MESSAGES).is_some() => HEADLINES_FIRST.to_vec(),
         CommonMetrics::Headlines => [&HEADLINES_FIRST[..], &TOTALS].concat(),
     };
-    let is_unstable =
-        value_of(LEADER_CHANGES).zip(explained_leader_changes(plan)).is_some_and(|(changes, explained)| changes > explained);
+    let is_unstable = common == CommonMetrics::Headlines && unexplained_leader_changes(plan, &value_of).is_some();
     let by_importance = is_unstable.then_some(&LEADER_CHANGES).into_iter().chain(&candidates).filter_map(|name| {
         let metric =
             COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
@@ -129,12 +128,13 @@ pub(super) fn key_metrics(
     protocol_metrics.into_iter().chain(common_metrics).collect()
 }
 
-/// Each fault, repair and command of an operator may change the leader once. `None` if the plan does not bound their number.
-fn explained_leader_changes(plan: &Plan) -> Option<f64> {
+/// The changes of leader, if they exceed one for each fault, repair and command of an operator. Random faults explain any number.
+pub(super) fn unexplained_leader_changes(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Option<f64> {
     let recurs = |fault: &ScheduledFault| fault.trigger.as_ref().is_some_and(|trigger| trigger.occurrence.is_none());
     let commands = plan.workload.iter().filter(|operation| matches!(operation.ask, ClientOperation::Administer(_)));
     let count = plan.timeline.len() + plan.network.changes.len() + plan.settings.steps.len() + commands.count();
-    (plan.nemesis.is_none() && !plan.timeline.iter().any(recurs)).then_some(count as f64)
+    let is_bounded = plan.nemesis.is_none() && !plan.timeline.iter().any(recurs);
+    value_of(LEADER_CHANGES).filter(|changes| is_bounded && *changes > count as f64)
 }
 
 /// The headline measures say most of what there is to say about built-in replication.

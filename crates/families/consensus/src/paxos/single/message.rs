@@ -24,9 +24,9 @@ pub enum Message {
     /// Announces the chosen value.
     Chosen(u32, Command),
     /// Requests the receiver's chosen values in the order that it learned them, starting at the given position in that list.
-    #[kind("ask", recovery)] // the name and category in reports
+    #[kind("ask", heartbeat)] // the name and category in reports
     CatchUpRequest(u64),
-    #[kind("learned", recovery)]
+    #[kind("learned", heartbeat)]
     CatchUpResponse(Page),
 }
 

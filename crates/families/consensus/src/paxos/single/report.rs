@@ -109,8 +109,7 @@ fn describe_adoption(run: &RunView<'_, Paxos>, report: &Report) -> Option<String
 
 /// Two round trips, and the announcement of the chosen value.
 fn closed_form(run: &RunView<'_, Paxos>, ballot_count: usize, decided_count: usize) -> ClosedForm {
-    let form =
-        ClosedForm::new("decision", 5.0 * f64::from(run.job.setup.nodes - 1), decided_count as u64).idle(&["ask", "learned"]);
+    let form = ClosedForm::new("decision", 5.0 * f64::from(run.job.setup.nodes - 1), decided_count as u64);
     if ballot_count * 10 > decided_count * 11 {
         return form.exceeded_because("many ballots choose no new value: proposers compete for a key, clients read keys without a value, or `catch-up` is below a round trip; see `keys` and `mix` of the clients");
     }

@@ -12,7 +12,8 @@ use crate::report::parts::PartTables;
 use crate::report::synopsis::Synopsis;
 use crate::report::text::footnotes::Marks;
 use crate::report::text::key_metrics::{
-    CommonMetrics, KeyMetric, harm_fact, is_bounded, key_metrics, shown_measures, twin_fact, without_harm,
+    CommonMetrics, KeyMetric, harm_fact, is_bounded, key_metrics, shown_measures, twin_fact, unexplained_leader_changes,
+    without_harm,
 };
 use crate::report::text::layout::Style;
 use crate::report::text::{describe_held, describe_held_counts, draws, faults, headline, hosted, monitoring};
@@ -148,6 +149,7 @@ impl RunReport<'_> {
     fn remarks(&self, parts: &PartTables<'_>, causes: &[Cause]) -> Vec<Fact> {
         let mut facts = Vec::from_iter(draws::fact(self.plan));
         facts.extend(self.describe_misplaced_leader().map(|line| ("Leader", line)));
+        facts.extend(self.describe_unstable_leader().map(|line| ("Leader", line)));
         facts.extend(super::order_fact(self.plan, &self.check_results()));
         facts.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| ("Steps", line)));
         let difference = self.outcome.state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
@@ -250,6 +252,11 @@ impl RunReport<'_> {
         let changes = &self.outcome.leader_changes;
         let [.., (_, old), (since, new)] = changes[..changes.partition_point(|(since, _)| *since <= at)] else { return None };
         Some(format!("the last change of leader until then: from {old} to {new} at {}", format_nanos(since.0)))
+    }
+
+    fn describe_unstable_leader(&self) -> Option<String> {
+        let changes = unexplained_leader_changes(self.plan, |name| self.metric(name))?;
+        Some(format!("{}, more than the faults explain (leader.changes)", count_with_noun(changes as u64, "change")))
     }
 
     fn describe_misplaced_leader(&self) -> Option<String> {
