@@ -65,7 +65,7 @@ await test('first screen: block a commit', async () => {
   await stepTo(page, /n[12] .*sent vote/);
   await press(page, row(page, 'n3'));
   await press(page, 'Crash');
-  assert.match(await mark(page, 'Progress'), /^failed: 3 participants are blocked and hold their locks while n3 is down/);
+  assert.match(await mark(page, 'Progress'), /^failed: n0, n1 and n2 are blocked and hold their locks while n3 is down/);
   await photograph(page, 'commit');
   const after = await colours(page);
   for (const kind of Object.keys(before).filter((kind) => kind in after)) assert.equal(after[kind], before[kind], kind);

@@ -225,13 +225,13 @@ fn check_mark(mark: &str, scenario: &str, set: &[&str], expected: &str) -> Optio
 fn a_blocked_commit_is_safe_but_makes_no_progress() {
     for (set, expected) in [
         ("faults=[]", "held: 1 transaction is committed; 1 operation succeeded"),
-        ("faults=[{at='1003ms',crash=3}]", "failed: 3 participants are blocked and hold their locks while n3 is down"),
+        ("faults=[{at='1003ms',crash=3}]", "failed: n0, n1 and n2 are blocked and hold their locks while n3 is down"),
         (
             "faults=[{at='1003ms',crash='1..4'}]",
-            "failed: 1 participant is blocked and holds its locks while n1, n2 and n3 are down",
+            "failed: n0 is blocked and holds its locks while n1, n2 and n3 are down",
         ),
         ("faults=[{at='1003ms',crash='all'}]", "failed: every node is down"),
-        ("duration=1003ms", "limited: 3 participants are still in doubt when the run ends; 1 operation is pending"),
+        ("duration=1003ms", "limited: n0, n1 and n2 are still in doubt when the run ends; 1 operation is pending"),
     ] {
         check_mark("progress", "commit/cost", &["n=3", set], expected);
         check_mark("safety", "commit/cost", &["n=3", set], "held");
@@ -274,7 +274,7 @@ fn a_later_fault_is_not_taken_for_the_cause() {
         (
             lost_decisions,
             "at='1s',crash=0",
-            "failed: 1 participant is blocked and holds its locks while n0 is down, but the problem began earlier, at 110ms",
+            "failed: n1 is blocked and holds its locks while n0 is down, but the problem began earlier, at 110ms",
         ),
         (lost_update, "at='3s',crash=1},{at='4s',for='1ms',crash=2", "failed: n2 lacks 1 update while n1 is down;"),
         (lost_answers, "at='4s',crash=2", "limited: 1 operation got no result; n2 is down, but the problem began earlier"),

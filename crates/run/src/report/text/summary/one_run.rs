@@ -256,7 +256,7 @@ impl RunReport<'_> {
 
     fn describe_unstable_leader(&self) -> Option<String> {
         let changes = unexplained_leader_changes(self.plan, |name| self.metric(name))?;
-        Some(format!("{}, more than the faults explain (leader.changes)", count_with_noun(changes as u64, "change")))
+        Some(format!("{}, more than the faults explain (leader.changes)", numbers::count_with_noun(changes as u64, "change")))
     }
 
     fn describe_misplaced_leader(&self) -> Option<String> {
