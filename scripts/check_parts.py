@@ -82,12 +82,17 @@ OLD_PYTHON = replace(
     name="Python 3.10 or 3.11",
     probe="python3 -c 'import ensurepip, sys; sys.exit(sys.version_info >= (3, 12))'",
 )
-NODE = debian("node", "nodejs")
+NODE = Need(
+    "Node.js 26 or later",
+    "node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' && command -v npm",
+    conda("node", "nodejs=26"),
+    "node/bin",
+)
 # The node imports the package slices, which the Go of Debian 12 lacks.
 GO = Need("Go 1.21 or later", "go list slices", conda("go", "go-nocgo"), "go/bin")
 JDK = debian("javac", "default-jdk-headless")
 CHROMIUM = debian("chromium", "chromium", '[ -x "${CHROMIUM:-/usr/bin/chromium}" ]')
-BROWSER = (NODE, debian("npm", "npm"), CHROMIUM)
+BROWSER = (NODE, CHROMIUM)
 WASM = "wasm32-unknown-unknown"
 WASM_TARGET = Need(
     f"Rust's target {WASM}",
@@ -295,7 +300,7 @@ PARTS = [
         "libraries",
         "Checks that each entry of the museum of libraries has its documented result.",
         ['scripts/check-libraries "$QUORATE"'],
-        (LINUX, VENV, NODE, debian("npm", "npm"), debian("redis-server", "redis-server")),
+        (LINUX, VENV, NODE, debian("redis-server", "redis-server")),
     ),
     Part(
         "gate",

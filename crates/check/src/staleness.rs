@@ -200,7 +200,7 @@ impl FenwickTree {
         let mut node = self.0.len() - 1 - position;
         while node < self.0.len() {
             self.0[node] += 1;
-            node += node & node.wrapping_neg();
+            node += node.isolate_lowest_one();
         }
     }
 
@@ -210,7 +210,7 @@ impl FenwickTree {
         let mut sum = 0;
         while node > 0 {
             sum += self.0[node];
-            node -= node & node.wrapping_neg();
+            node -= node.isolate_lowest_one();
         }
         sum
     }

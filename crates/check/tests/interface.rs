@@ -105,7 +105,7 @@ fn judges_take_their_options() {
     assert_eq!(linearizable::judge_written_values(&history), Verdict::Ok);
     let staleness::Staleness { reads, stale, by_time, by_versions: _ } =
         staleness::measure(&history, &mut budget()).expect("few steps");
-    assert!(matches!((reads, stale, by_time), (1, 1, Some(staleness::StaleRead { read: 1, time: _, versions: _, .. }))));
+    assert!(matches!((reads, stale, by_time), (1, 1, Some(staleness::StaleRead { read: 1, .. }))));
     let bound = staleness::Bound { time_max: None, versions_max: Some(5) };
     let Judgement { verdict, facts } = staleness::judge(&history, &bound, &mut budget()).with_fact("note", 1);
     assert_eq!((verdict.evidence(), &facts["note"]), ("", &1.into()));

@@ -70,7 +70,7 @@ fn is_warned(
     let set =
         |(path, value): &(String, String)| Override { key: format!("protocol.{}.{path}", protocol.name), value: value.clone() };
     let own = (path(field.name, field), option_default(field));
-    let default = Some(&own).filter(|_| settings.iter().all(|(path, _)| *path != own.0));
+    let default = settings.iter().all(|(path, _)| *path != own.0).then_some(&own);
     let overrides: Vec<Override> = settings.iter().chain(default).map(set).collect();
     let source = Source { name: "s.toml".to_string(), bytes: text.as_bytes() };
     let Ok(plan) = parse_with(registry, &source, &overrides, &Files::default()) else { return false };

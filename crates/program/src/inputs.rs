@@ -82,7 +82,7 @@ impl Shared {
         for path in self.observations.borrow().opened.iter().flatten() {
             // Bytecode holds the time of its installation. Whether it exists matters only where looking takes time.
             let source = source_of_bytecode(path);
-            let own = Some(path.clone()).filter(|_| source.is_none() || !is_portable);
+            let own = (source.is_none() || !is_portable).then(|| path.clone());
             for path in own.into_iter().chain(source).filter(|path| may_matter(path, is_portable)) {
                 let Some((path, hash)) = path.canonicalize().ok().zip(hash_of_file(&path, is_portable)) else { continue };
                 hashes.entry(name_of(linked.get(&path).unwrap_or(&path), &folder)).or_default().insert(hash);

@@ -21,6 +21,9 @@ pub mod worlds;
 pub use quorate_effort::{effort, is_thorough, sample};
 pub use suite::Suite;
 
+// Only its features matter.
+use quorate_features as _;
+
 /// The command's allocator. With the system's, these tests spend a tenth of their time allocating.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

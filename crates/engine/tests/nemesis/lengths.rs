@@ -51,10 +51,14 @@ fn durations_and_intervals_follow_their_distributions() {
         let faults = nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(11, &[], &context);
         // Starts and ends of a kind's episodes alternate. The last episode may be cut short.
         let times = fault_times(&faults);
-        let durations = times.chunks_exact(2).map(|episode| episode[1] - episode[0]);
+        let durations = times.as_chunks().0.iter().map(|[from, until]| until - from);
         let complete_count = times.len() / 2 - 1;
         assert_matches_cdf(name, durations.take(complete_count).collect(), uniform_cdf(SECOND, 3 * SECOND));
-        assert_matches_cdf(name, times[1..].chunks_exact(2).map(|gap| gap[1] - gap[0]).collect(), exponential_cdf(2 * SECOND));
+        assert_matches_cdf(
+            name,
+            times[1..].as_chunks().0.iter().map(|[from, until]| until - from).collect(),
+            exponential_cdf(2 * SECOND),
+        );
     }
 }
 
@@ -90,11 +94,11 @@ fn flapping_links_follow_their_distributions() {
     let faults = nemesis_until(effort(END_NS / 50, END_NS), vec![flapping]).schedule(8, &[], &plain_context(5));
     let times = fault_times(&faults);
     let down_durations: Vec<u64> =
-        times.chunks_exact(2).map(|outage| outage[1] - outage[0]).filter(|down| *down >= 50 * MILLISECOND).collect();
+        times.as_chunks().0.iter().map(|[from, until]| until - from).filter(|down| *down >= 50 * MILLISECOND).collect();
     let cut_short_count = times.len() / 2 - down_durations.len();
     assert!(cut_short_count < effort(4, 200), "only the end of an episode may cut a failure short: {cut_short_count}");
     assert_matches_cdf("down", down_durations, uniform_cdf(50 * MILLISECOND, 90 * MILLISECOND));
-    let up_durations = times[1..].chunks_exact(2).map(|gap| gap[1] - gap[0]).filter(|up| *up < SECOND);
+    let up_durations = times[1..].as_chunks().0.iter().map(|[from, until]| until - from).filter(|up| *up < SECOND);
     assert_matches_cdf("up", up_durations.collect(), uniform_cdf(10 * MILLISECOND, 20 * MILLISECOND));
     // Each episode affects a single link.
     let mut pairs_by_episode: BTreeMap<u64, Vec<String>> = BTreeMap::new();

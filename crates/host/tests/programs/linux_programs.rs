@@ -192,6 +192,7 @@ fn spin_for_others() {
     extern "C" fn end(_: c_int) {
         TURN.store(4, SeqCst);
     }
+    #[expect(clippy::missing_spin_loop, reason = "the supervisor must preempt a loop that gives no hint")]
     let wait_for = |turn| while TURN.load(SeqCst) != turn {};
     let began = Instant::now();
     thread::spawn(move || (wait_for(1), TURN.store(2, SeqCst)));

@@ -21,7 +21,7 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     }
     let has_spread_curve = all_runs().any(RunData::has_gradual_spread);
     let shows_only_runs = !has_spread_curve && all_runs().any(|run| run.convergence_time > Some(0));
-    let last_change = |run: &RunData| Some(run.spread.as_ref()?.holders.last()?.0).filter(|_| !shows_only_runs);
+    let last_change = |run: &RunData| (!shows_only_runs).then_some(run.spread.as_ref()?.holders.last()?.0);
     let end = all_runs().flat_map(|run| [last_change(run), run.convergence_time]).flatten().max().unwrap_or(0).max(1);
     // Leave a margin of 5 % after the last change.
     let end = end + end / 20 + 1;

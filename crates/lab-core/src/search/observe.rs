@@ -37,7 +37,7 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
         _ if *bound == 0.0 => is_upper_bound || is_exact,
         support => support == Support::Share && *bound == 1.0 && !is_upper_bound,
     };
-    let share = |required: f64| Some(Demand::Share(1.0 - required)).filter(|_| required > 0.0);
+    let share = |required: f64| (required > 0.0).then_some(Demand::Share(1.0 - required));
 
     let demand = match subject {
         Subject::EachRun(_) => Some(Demand::EveryRun(claim)),

@@ -62,7 +62,7 @@ impl Assertions {
         let condition = if is_from_sdk {
             is_true(&field_value(&fields, "condition"))
         } else {
-            flag("condition", Some(false).filter(|_| !is_hit))?
+            flag("condition", (!is_hit).then_some(false))?
         };
         let kind = text("assert_type").unwrap_or_default();
         let must_hit = flag("must_hit", Some(kind != "reachability" || condition || !is_hit))?;

@@ -76,7 +76,7 @@ impl<'r> Table<'r> {
             rows.extend((position == rows.len()).then(|| Row { name, values: Vec::new() }));
             rows[position].values.push((metric.name, *value));
         }
-        let default_part = Some(rows.last()?.name).filter(|_| declared.defaults_to_last && rows.len() > 1);
+        let default_part = (declared.defaults_to_last && rows.len() > 1).then_some(rows.last()?.name);
         let has_values = |metric: &&MetricInfo| rows.iter().any(|row| row.value(metric.name).is_some());
         let columns_with = |prefix: &str| -> Vec<_> {
             let columns = declared.columns.iter().filter_map(|column| {

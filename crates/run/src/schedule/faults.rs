@@ -28,7 +28,7 @@ pub fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<FaultEntry> 
     let departures = final_departures(&setup);
     let timed = timed.filter(|entry| can_find_target(entry, plan));
     let timed = timed.filter_map(|entry| without_departed_nodes(entry, &departures));
-    timed.chain(triggered.chunks_exact(2).map(|pair| triggered_entry(&pair[0], &pair[1]))).collect()
+    timed.chain(triggered.as_chunks().0.iter().map(|[start, end]| triggered_entry(start, end))).collect()
 }
 
 /// The preset draws from the facts of the actor, of which a protocol may lack some. A scenario may not name those.

@@ -31,24 +31,24 @@ pub enum Binary {
 
 #[derive(Clone, Copy)]
 pub(super) enum Function {
-    OfOne(Unary),
-    OfMany(Binary),
+    Unary(Unary),
+    Variadic(Binary),
     /// A function of constant plain numbers, with its usage. It returns `None` for arguments that the usage does not allow.
-    OfConstants(fn(&[f64]) -> Option<f64>, &'static str),
+    Constant(fn(&[f64]) -> Option<f64>, &'static str),
 }
 
 pub(super) const FUNCTIONS: [(&str, Function); 11] = [
-    ("min", Function::OfMany(Binary::Min)),
-    ("max", Function::OfMany(Binary::Max)),
-    ("floor", Function::OfOne(Unary::Floor)),
-    ("ceil", Function::OfOne(Unary::Ceil)),
-    ("abs", Function::OfOne(Unary::Abs)),
-    ("log2", Function::OfOne(Unary::Log2)),
-    ("ln", Function::OfOne(Unary::Ln)),
-    ("exp", Function::OfOne(Unary::Exp)),
-    ("sqrt", Function::OfOne(Unary::Sqrt)),
-    ("harmonic", Function::OfConstants(sums::harmonic, "harmonic(n), for a whole n from 0 to 1,000,000")),
-    ("binomial", Function::OfConstants(sums::binomial, "binomial(k, n, p), for whole k and n, and p from 0 to 1")),
+    ("min", Function::Variadic(Binary::Min)),
+    ("max", Function::Variadic(Binary::Max)),
+    ("floor", Function::Unary(Unary::Floor)),
+    ("ceil", Function::Unary(Unary::Ceil)),
+    ("abs", Function::Unary(Unary::Abs)),
+    ("log2", Function::Unary(Unary::Log2)),
+    ("ln", Function::Unary(Unary::Ln)),
+    ("exp", Function::Unary(Unary::Exp)),
+    ("sqrt", Function::Unary(Unary::Sqrt)),
+    ("harmonic", Function::Constant(sums::harmonic, "harmonic(n), for a whole n from 0 to 1,000,000")),
+    ("binomial", Function::Constant(sums::binomial, "binomial(k, n, p), for whole k and n, and p from 0 to 1")),
 ];
 
 pub(crate) fn function_names() -> [&'static str; FUNCTIONS.len()] {

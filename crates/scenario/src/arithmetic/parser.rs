@@ -158,18 +158,18 @@ fn parse_function<L>(cursor: &mut Cursor<'_, '_>, names: &dyn Vocabulary<Leaf = 
     let mut further = Vec::new();
     while let Some(comma) = cursor.take_if(",") {
         match function {
-            Function::OfOne(_) => return Err(comma.error(format!("{} takes one argument; remove the others", name.text))),
-            Function::OfMany(operator) => {
+            Function::Unary(_) => return Err(comma.error(format!("{} takes one argument; remove the others", name.text))),
+            Function::Variadic(operator) => {
                 result = located(binary(operator, [result, parse(cursor, names)?], names)?, cursor, start + 2);
             }
-            Function::OfConstants(..) => further.push(parse(cursor, names)?),
+            Function::Constant(..) => further.push(parse(cursor, names)?),
         }
     }
     cursor.expect(")")?;
     match function {
-        Function::OfOne(operator) => unary(operator, name.text, result),
-        Function::OfMany(_) => Ok(result),
-        Function::OfConstants(apply, usage) => {
+        Function::Unary(operator) => unary(operator, name.text, result),
+        Function::Variadic(_) => Ok(result),
+        Function::Constant(apply, usage) => {
             let number = |argument: &Expression<L>| argument.constant().filter(|_| argument.dimension == Dimension::Plain);
             let arguments: Option<Vec<f64>> =
                 [&result].into_iter().chain(&further).map(|one| Some(number(one)?.to_f64())).collect();

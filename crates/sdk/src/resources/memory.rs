@@ -16,7 +16,7 @@ static CHOSEN_LIMIT: AtomicU64 = AtomicU64::new(0);
 
 /// Four fifths of the memory of the machine or container.
 static DEFAULT_LIMIT: LazyLock<u64> = LazyLock::new(|| {
-    let mut system = System::new();
+    let Ok(mut system) = System::new() else { return u64::MAX };
     system.refresh_memory();
     let container = system.cgroup_limits().map(|limits| limits.total_memory);
     container.into_iter().chain([system.total_memory()]).filter(|bytes| *bytes > 0).min().unwrap_or(u64::MAX) / 5 * 4
@@ -28,7 +28,7 @@ fn limit() -> u64 {
 
 /// Measures the resident memory of this process and of its workers in Python.
 #[derive(Default)]
-pub(crate) struct Gauge(System);
+pub(crate) struct Gauge(Option<System>);
 
 impl Gauge {
     /// 0 if the system does not tell.
@@ -37,11 +37,12 @@ impl Gauge {
         let memory_only = ProcessRefreshKind::nothing().without_tasks().with_memory();
         let ids: Vec<Pid> = quorate_python::process::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
         // The system keeps a file open for each process that it has seen.
-        if self.0.processes().keys().any(|known| !ids.contains(known)) {
-            self.0 = System::new();
+        if self.0.as_ref().is_none_or(|system| system.processes().keys().any(|known| !ids.contains(known))) {
+            self.0 = System::new().ok();
         }
-        self.0.refresh_processes_specifics(ProcessesToUpdate::Some(&ids), true, memory_only);
-        self.0.processes().values().map(|process| process.memory()).sum()
+        let Some(system) = &mut self.0 else { return 0 };
+        system.refresh_processes_specifics(ProcessesToUpdate::Some(&ids), true, memory_only);
+        system.processes().values().map(|process| process.memory()).sum()
     }
 
     /// Whether so much memory is in use that the growth of one large table could exceed the limit.
@@ -64,7 +65,8 @@ fn watch() {
     loop {
         std::thread::sleep(MEASUREMENT_INTERVAL);
         if gauge.resident_bytes() > limit() && !quorate_python::embedded::end_embedded_workers() {
-            CliError::System(format!(
+            // Only the main thread could return that status.
+            _ = CliError::System(format!(
                 "out of memory: the command needs more than the limit of {}; use fewer nodes, operations or --threads, or raise \
                  --memory-limit",
                 megabytes(limit().into())

@@ -77,7 +77,7 @@ impl Node {
 
 fn gossip(node: &Mutex<Node>) {
     let random = RandomState::new(); // Randomly keyed, so its hashes serve as random numbers.
-    for round in 0_u64.. {
+    for round in 0..u64::MAX {
         // A longer interval saves messages and adds latency. Jitter keeps the nodes out of step.
         thread::sleep(Duration::from_millis(600 + random.hash_one(round) % 400));
         let node = node.lock().expect("the main thread panicked");

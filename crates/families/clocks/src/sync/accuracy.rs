@@ -73,5 +73,5 @@ pub(super) fn errors_at(curves: &[ErrorCurve], at: Time) -> impl Iterator<Item =
 /// The difference between the fastest and the slowest clock, if at least two run.
 pub(super) fn skew_at(curves: &[ErrorCurve], at: Time) -> Option<Ns> {
     let errors: Vec<Ns> = errors_at(curves, at).collect();
-    Some(*errors.iter().max()? - *errors.iter().min()?).filter(|_| errors.len() > 1)
+    (errors.len() > 1).then_some(*errors.iter().max()? - *errors.iter().min()?)
 }

@@ -59,7 +59,7 @@ impl Raft {
             ctx.send(to, Message::TimeoutNow { term: self.term });
             if !is_operator_request {
                 // Step down. A removed leader presumes that the target will lead, because no leader contacts a non-member.
-                self.become_follower(ctx, Some(to).filter(|_| !self.is_member));
+                self.become_follower(ctx, (!self.is_member).then_some(to));
             }
         }
     }

@@ -89,7 +89,8 @@ impl Row {
         let has_read_all = read.vector.covers(&self.vector);
         let siblings = self.versions.iter().filter(|sibling| !has_read_all && !read.has_seen(sibling));
         let mut vector = self.vector.clone();
-        let dot = Some((writer, vector.increment(writer))).filter(|_| versioning == Versioning::Dotted);
+        let counter = vector.increment(writer);
+        let dot = (versioning == Versioning::Dotted).then_some((writer, counter));
         Row { versions: siblings.copied().chain([Version { dot, ..version }]).collect(), vector }
     }
 }

@@ -40,17 +40,29 @@ macro_rules! object {
 
 object!(
     /// One register per key, with compare-and-set and transactions.
-    KeyValue, Kv, MultiRegister, &["linearizable"]
+    KeyValue,
+    Kv,
+    MultiRegister,
+    &["linearizable"]
 );
 object!(
     /// One append-only list per key, with transactions of reads and appends.
-    Lists, ListAppend, ListAppend, &["linearizable", "strict-serializable"]
+    Lists,
+    ListAppend,
+    ListAppend,
+    &["linearizable", "strict-serializable"]
 );
 object!(
     /// One counter per key.
-    Counter, Counter, Counter, &["linearizable"]
+    Counter,
+    Counter,
+    Counter,
+    &["linearizable"]
 );
 object!(
     /// One lock per key, with fencing tokens.
-    Locks, Lock, Mutex, &["linearizable", "mutual-exclusion"]
+    Locks,
+    Lock,
+    Mutex,
+    &["linearizable", "mutual-exclusion"]
 );

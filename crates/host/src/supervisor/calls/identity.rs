@@ -123,9 +123,7 @@ pub(super) fn wait(node: &mut Node, thread: usize) -> Answer {
         let Some((&id, &Task { pid, .. })) = children().find(|(_, task)| task.zombie) else {
             if let Some((id, signal)) = children().find_map(|(&id, task)| Some((id, task.unreported.filter(is_wanted)?))) {
                 tracee.write(usage, zeroed::<rusage>())?;
-                node.tasks
-                    .entry(id)
-                    .and_modify(|task| task.unreported = Some(signal).filter(|_| options as c_int & WNOWAIT != 0));
+                node.tasks.entry(id).and_modify(|task| task.unreported = (options as c_int & WNOWAIT != 0).then_some(signal));
                 return match by_id {
                     true => tracee.write(third, job_control::child_info(id, signal)).and(SUCCESS),
                     false => {

@@ -176,8 +176,8 @@ impl Disk {
         self.before_change(link, now, |file, size| {
             let start = offset.unwrap_or(size);
             let written = start..start.saturating_add(count);
-            Ok(Some(Before { size, parts: vec![(start, read(file, start, written.end.min(size))?)], written, cut_at: None })
-                .filter(|_| count > 0))
+            let parts = vec![(start, read(file, start, written.end.min(size))?)];
+            Ok((count > 0).then_some(Before { size, parts, written, cut_at: None }))
         })
     }
 

@@ -16,7 +16,7 @@ pub(super) const UNTESTED: &str = "untested";
 /// A mechanism may stop answering during the fault, as two-phase commit does. But most writes must succeed before it, or the
 /// timeout is too short to tell waiting from slowness. And a read must succeed after it has begun, to reveal what is left.
 pub(super) fn is_evidence(report: &RunReport<'_>, probe: Probe) -> bool {
-    let fault_start = scaled(&report.plan, FAULT_MS.start);
+    let fault_start = scaled(report.plan, FAULT_MS.start);
     // The operations that begin before or after the start of the fault: how many there are, and how many succeed.
     let count = |access: Access, is_before_fault: bool| {
         let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {

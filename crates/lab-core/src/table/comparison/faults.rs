@@ -106,7 +106,7 @@ pub(super) fn run(
 /// Rates the availability that clients saw during [`OBSERVED_MS`]. `includes_home` selects the clients by their home (nearest)
 /// replica. Returns an index into [`AVAILABILITY_LEVELS`], or `None` if those clients began no operation in that period.
 fn availability_level(report: &RunReport<'_>, access: Access, includes_home: &dyn Fn(u32) -> bool) -> Option<usize> {
-    let observed = scaled(&report.plan, OBSERVED_MS.start)..scaled(&report.plan, OBSERVED_MS.end);
+    let observed = scaled(report.plan, OBSERVED_MS.start)..scaled(report.plan, OBSERVED_MS.end);
     let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {
         let is_from_client = !matches!(planned.ask, ClientOperation::Administer(_));
         is_from_client && planned.ask.access() == access && includes_home(planned.to.0) && observed.contains(&planned.at.0)

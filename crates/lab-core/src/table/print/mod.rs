@@ -184,7 +184,7 @@ mod tests {
             (Unit::Seconds, 0.973_5, infinite, "from 973.5"),
             (Unit::Seconds, -infinite, 0.973_5, "up to 973.5"),
         ] {
-            let claimed = Some((0.985, "985ms")).filter(|_| unit == Unit::Seconds);
+            let claimed = (unit == Unit::Seconds).then_some((0.985, "985ms"));
             let cell = Cell { interval: Some(Interval { low, high }), ..cell(unit, 1.0, claimed) };
             assert_eq!(CellText::of(&cell).interval, shown);
         }
