@@ -42,8 +42,8 @@ pub use base::{
     queue, random, signature, spread, time, timers, wire,
 };
 pub use config::{
-    cuts, event_queries, exploration, fault, moment_watcher, monitoring_settings, named_steps, nemesis, script, setup, state,
-    stored, storm_limits, timetable, topology, workload,
+    connectivity, cuts, event_queries, exploration, fault, moment_watcher, monitoring_settings, named_steps, nemesis, script,
+    setup, state, stored, storm_limits, timetable, topology, workload,
 };
 pub use devices::{clock, disk};
 pub use drivers::erased;

@@ -20,7 +20,7 @@ enum Group {
 }
 
 #[derive(Clone)]
-pub(crate) struct Connectivity {
+pub struct Connectivity {
     cuts: Partitions,
     is_running: Vec<bool>,
     absent_count: u32,
@@ -65,7 +65,7 @@ impl Connectivity {
         connectivity
     }
 
-    pub(crate) fn new(nodes: u32, absent_count: u32) -> Connectivity {
+    pub fn new(nodes: u32, absent_count: u32) -> Connectivity {
         Connectivity {
             cuts: Partitions::new(nodes as usize),
             is_running: vec![true; nodes as usize],
@@ -81,7 +81,7 @@ impl Connectivity {
         0..self.is_running.len() as u32
     }
 
-    pub(crate) fn has_cut(&self) -> bool {
+    pub fn has_cut(&self) -> bool {
         self.cuts.any_active
     }
 
@@ -121,14 +121,14 @@ impl Connectivity {
     }
 
     /// The number of running nodes that are linked to this running node, and the node itself.
-    pub(crate) fn reached_by(&self, node: NodeId) -> u32 {
+    pub fn reached_by(&self, node: NodeId) -> u32 {
         let class = self.cuts.class_of(node);
         self.running_in(self.links[class]) + u32::from(self.links[class] >> class & 1 == 0)
     }
 
     /// Returns the nodes whose connection may have changed.
     #[inline(never)]
-    pub(crate) fn set_running(&mut self, node: NodeId, is_running: bool) -> Range<u32> {
+    pub fn set_running(&mut self, node: NodeId, is_running: bool) -> Range<u32> {
         if self.is_running[node.index()] != is_running {
             self.is_running[node.index()] = is_running;
             let count = &mut self.running_counts[self.cuts.class_of(node)];
@@ -144,6 +144,23 @@ impl Connectivity {
         // This comes only with a cut in the first direction, which reports the changed nodes.
         self.apply_cut(reverse_cut(fault), ended);
         self.apply_cut(as_cut(fault), ended)
+    }
+
+    /// Applies a cut among the [changes of a timeline](crate::fault::timeline::FaultTimeline::reachability_changes).
+    pub fn replay_cut(&mut self, cut: Fault) {
+        self.apply_cut(Some(cut), EndedActivations::All);
+    }
+
+    /// Divides all nodes, running or not, into the sets that every cut treats alike.
+    pub fn classes(&self) -> Vec<NodeSet> {
+        let mut ranges = vec![Vec::new(); self.links.len()];
+        let mut nodes = self.nodes().peekable();
+        while let Some(first) = nodes.next() {
+            let class = self.cuts.class_of(NodeId(first));
+            while nodes.next_if(|node| self.cuts.class_of(NodeId(*node)) == class).is_some() {}
+            ranges[class].push((first, nodes.peek().copied().unwrap_or(self.nodes().end)));
+        }
+        ranges.into_iter().map(NodeSet::from_ranges).collect()
     }
 
     /// `cut` is a result of [`as_cut`]. Returns the nodes whose connection may have changed.

@@ -2,7 +2,7 @@
 
 pub(crate) mod branch;
 pub(crate) mod clock_draws;
-pub(crate) mod connectivity;
+pub mod connectivity;
 pub mod cuts;
 pub mod event_queries;
 pub mod exploration;

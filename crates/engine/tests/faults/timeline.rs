@@ -68,7 +68,7 @@ fn only_a_separation_makes_a_cut_an_obstacle() {
     ] {
         let faults = timeline(topology, vec![fault_at(100, fault.clone())]);
         assert_eq!([faults.obstacle(), faults.cut(), faults.hindrance()].map(|found| found.is_some()), kinds, "{fault}");
-        assert_eq!([0, 1].map(|node| faults.final_connectivity().reached_from(NodeId(node)).len()), reached, "{fault}");
+        assert_eq!([0, 1].map(|node| faults.final_paths().reached_from(NodeId(node)).len()), reached, "{fault}");
     }
 }
 
@@ -76,10 +76,11 @@ fn only_a_separation_makes_a_cut_an_obstacle() {
 fn a_crashed_hub_cuts_the_others_off_while_it_is_down() {
     let star = || Topology::Star { hub: NodeId(3) };
     let outage = timeline(star(), vec![fault_at(100, crash(single_node(3))), fault_at(900, Fault::Restart(single_node(3)))]);
-    let reached = [50, 500, 950].map(|at| outage.reachable_from(NodeId(0), ms(at)).len());
-    assert_eq!((reached, outage.obstacle(), outage.settled_at()), ([4, 1, 4], None, Some(ms(900))));
+    let reached = outage.final_paths().reached_from(NodeId(0)).len();
+    assert_eq!((reached, outage.obstacle(), outage.settled_at()), (4, None, Some(ms(900))));
 
     let lost_hub = timeline(star(), vec![fault_at(100, crash(single_node(3)))]);
+    assert_eq!(lost_hub.final_paths().reached_from(NodeId(0)).len(), 1);
     assert!(lost_hub.obstacle().as_ref().is_some_and(Obstacle::is_cut) && lost_hub.settled_at().is_none());
     assert_eq!(timeline(star(), vec![fault_at(100, crash(single_node(1)))]).obstacle(), None);
 }

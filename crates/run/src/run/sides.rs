@@ -4,7 +4,8 @@
 
 use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::fault::{Fault, Partition};
+use quorate_engine::connectivity::Connectivity;
+use quorate_engine::fault::Fault;
 use quorate_engine::id::{NodeId, NodeSet, OpId};
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -124,7 +125,7 @@ struct Disruption<'a> {
     outcome: &'a Outcome,
     from: Time,
     to: Time,
-    connectivity: &'a Connectivity,
+    network: &'a Network,
     /// The changes of connectivity from the end of the interval on.
     later_changes: &'a [(Time, Fault)],
     /// The operations that were requested in the interval, with the times of their requests.
@@ -137,7 +138,7 @@ struct Disruption<'a> {
 impl Disruption<'_> {
     fn sides(&self) -> Vec<Side> {
         let new_side = |(nodes, reachability)| Side { nodes, reachability, requests: Requests::default() };
-        let mut sides: Vec<Side> = self.connectivity.sides().into_iter().map(new_side).collect();
+        let mut sides: Vec<Side> = self.network.sides().into_iter().map(new_side).collect();
         let mut reunions: ChunkMap<NodeId, Option<Time>> = ChunkMap::new();
         for (invoked, id) in self.requests {
             let operation = &self.outcome.operations[id.index()];
@@ -161,11 +162,11 @@ impl Disruption<'_> {
 
     /// When the node is next on the majority side.
     fn reunion_of(&self, node: NodeId) -> Option<Time> {
-        let mut connectivity = self.connectivity.clone();
+        let mut network = self.network.clone();
         let is_with_majority = |(nodes, side): &(NodeSet, Reachability)| *side == Reachability::Majority && nodes.contains(node);
         self.later_changes.iter().find_map(|(at, fault)| {
-            connectivity.apply(fault);
-            connectivity.sides().iter().any(is_with_majority).then_some(*at)
+            network.apply(fault);
+            network.sides().iter().any(is_with_majority).then_some(*at)
         })
     }
 
@@ -194,7 +195,7 @@ fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(&Di
     let mut all_requests: Vec<(Time, OpId)> = sent.collect();
     all_requests.sort_unstable();
     let (mut remaining, usual_latency) = (all_requests.as_slice(), &OnceCell::new());
-    let mut connectivity = Connectivity::new(nodes, outcome);
+    let mut network = Network::new(nodes, outcome.faults().absent_at_start());
     // Nodes may be absent from the start, before the first change.
     let mut from = Time::ZERO;
     for index in 0..=all_changes.len() {
@@ -202,103 +203,87 @@ fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(&Di
         let (to, until) = change.map_or((outcome.ended, Time::NEVER), |(at, _)| (*at, *at));
         let (requests, later) = remaining.split_at(remaining.partition_point(|(invoked, _)| *invoked < until));
         remaining = later;
-        if connectivity.is_disrupted() {
-            let (connectivity, all_changes) = (&connectivity, &all_changes[..]);
-            visit(&Disruption { outcome, from, to, connectivity, later_changes, requests, usual_latency, all_changes });
+        if network.is_disrupted() {
+            let (network, all_changes) = (&network, &all_changes[..]);
+            visit(&Disruption { outcome, from, to, network, later_changes, requests, usual_latency, all_changes });
         }
-        change.into_iter().for_each(|(_, fault)| connectivity.apply(fault));
+        change.into_iter().for_each(|(_, fault)| network.apply(fault));
         from = to;
     }
 }
 
-/// Which nodes are cut off, crashed, paused or absent at an instant.
+/// Replays the changes of a run into its [`Connectivity`].
 #[derive(Clone)]
-struct Connectivity {
+struct Network {
     nodes: u32,
-    /// The active partitions, each with the number by which a heal refers to it.
-    partitions: Vec<(u32, Partition)>,
+    connectivity: Connectivity,
+    /// [`Connectivity::classes`], which only a cut changes.
+    classes: Vec<NodeSet>,
     crashed: NodeSet,
     paused: NodeSet,
     absent: NodeSet,
 }
 
-impl Connectivity {
-    fn new(nodes: u32, outcome: &Outcome) -> Connectivity {
-        let absent = outcome.faults().absent_at_start().clone();
-        Connectivity { nodes, partitions: Vec::new(), crashed: NodeSet::default(), paused: NodeSet::default(), absent }
+impl Network {
+    fn new(nodes: u32, absent: &NodeSet) -> Network {
+        let (connectivity, classes) = (Connectivity::new(nodes, 0), vec![NodeSet::range(0, nodes)]);
+        let none = NodeSet::default;
+        let mut network = Network { nodes, connectivity, classes, crashed: none(), paused: none(), absent: none() };
+        network.apply(&Fault::Leave(absent.clone()));
+        network
     }
 
     fn apply(&mut self, fault: &Fault) {
-        match fault {
-            Fault::Partition(number, partition) => self.partitions.push((*number, partition.clone())),
-            Fault::Heal(number) => self.partitions.retain(|(other, _)| other != number),
-            Fault::Crash(set, _) => {
-                self.crashed.assign(set, true);
-                self.paused.assign(set, false);
+        let changed = match fault {
+            Fault::Partition(..) | Fault::Heal(_) => {
+                self.connectivity.replay_cut(fault.clone());
+                self.classes = self.connectivity.classes();
+                return;
             }
-            Fault::Restart(set) => self.crashed.assign(set, false),
-            Fault::Pause(set) | Fault::Resume(set) => self.paused.assign(set, matches!(fault, Fault::Pause(_))),
+            Fault::Crash(set, _) | Fault::Restart(set) => {
+                self.crashed.assign(set, matches!(fault, Fault::Crash(..)));
+                self.paused.assign(set, false);
+                set
+            }
+            Fault::Pause(set) | Fault::Resume(set) => {
+                self.paused.assign(set, matches!(fault, Fault::Pause(_)));
+                set
+            }
             Fault::Leave(set) => {
                 self.absent.assign(set, true);
-                self.crashed.assign(set, false);
                 self.paused.assign(set, false);
+                set
             }
             Fault::Join(set) => {
                 self.absent.assign(set, false);
                 self.crashed.assign(set, false);
+                set
             }
-            _ => {}
+            _ => unreachable!("{fault} changes no reachability"),
+        };
+        for node in changed.iter() {
+            let is_down = [&self.crashed, &self.paused, &self.absent].iter().any(|set| set.contains(node));
+            self.connectivity.set_running(node, !is_down);
         }
     }
 
     fn is_disrupted(&self) -> bool {
-        !(self.partitions.is_empty() && self.crashed.is_empty() && self.paused.is_empty() && self.absent.is_empty())
+        self.connectivity.has_cut() || !(self.crashed.is_empty() && self.paused.is_empty() && self.absent.is_empty())
     }
 
-    /// Groups the nodes into sides: the nodes of one side can reach the same set of nodes.
+    /// Groups the nodes into sides: the nodes of one side can reach the same set of nodes. Those that are down come last.
     fn sides(&self) -> Vec<(NodeSet, Reachability)> {
-        let unavailable = [&self.crashed, &self.paused, &self.absent];
-        let sets = unavailable.into_iter().chain(self.partitions.iter().flat_map(|(_, partition)| partition.sets()));
-        let mut boundaries = Vec::with_capacity(32);
-        boundaries.extend(sets.flat_map(NodeSet::ranges).flat_map(|&(low, high)| [low, high]).chain([0, self.nodes]));
-        boundaries.sort_unstable();
-        boundaries.dedup();
-        // The boundaries split the node ids into ranges whose nodes belong to exactly the same sets, so the first node represents
-        // its range. The key is `None` for nodes that are down.
-        let mut ranges_by_membership: ChunkMap<Option<Vec<u64>>, Vec<(u32, u32)>> = ChunkMap::new();
-        for pair in boundaries.windows(2) {
-            let node = NodeId(pair[0]);
-            let is_down = unavailable.iter().any(|set| set.contains(node));
-            let memberships =
-                (!is_down).then(|| self.partitions.iter().map(|(_, partition)| partition.containing_sets(node)).collect());
-            ranges_by_membership.entry(memberships).or_default().push((pair[0], pair[1]));
-        }
-        let groups: Vec<(Option<Vec<u64>>, NodeSet)> =
-            ranges_by_membership.into_iter().map(|(memberships, ranges)| (memberships, NodeSet::from_ranges(ranges))).collect();
+        let down = self.crashed.union(&self.paused).union(&self.absent);
         let member_count = u64::from(self.nodes) - self.absent.len();
-        let reachability = |memberships: &Option<Vec<u64>>| {
-            let Some(own) = memberships else { return Reachability::Down };
-            let reached: u64 = groups.iter().map(|(others, set)| self.count_reached(own, others.as_ref(), set)).sum();
-            if 2 * reached > member_count { Reachability::Majority } else { Reachability::Minority }
+        let side_of = |class: &NodeSet| {
+            let running = class.without(&down);
+            let reached = u64::from(self.connectivity.reached_by(running.iter().next()?));
+            Some((running, if 2 * reached > member_count { Reachability::Majority } else { Reachability::Minority }))
         };
-        let mut sides: Vec<(NodeSet, Reachability)> =
-            groups.iter().map(|(memberships, set)| (set.clone(), reachability(memberships))).collect();
-        sides.sort_by_key(|(set, reachability)| (*reachability == Reachability::Down, set.ranges().first().copied()));
+        let mut sides: Vec<(NodeSet, Reachability)> = self.classes.iter().filter_map(side_of).collect();
+        sides.sort_by_key(|(set, _)| set.ranges().first().copied());
+        sides.extend((!down.is_empty()).then_some((down, Reachability::Down)));
         sides
-    }
-
-    /// Counts the nodes of `set` that a node with the memberships `own` can reach in both directions. `others` holds the
-    /// memberships of `set`, or `None` if its nodes are down. Memberships have one bitmask per partition, marking the groups that
-    /// contain the node.
-    fn count_reached(&self, own: &[u64], others: Option<&Vec<u64>>, set: &NodeSet) -> u64 {
-        let Some(others) = others else { return 0 };
-        let mut memberships = self.partitions.iter().zip(own.iter().zip(others));
-        if memberships.any(|((_, partition), (own, other))| partition.blocks(*own, *other) || partition.blocks(*other, *own)) {
-            // A node always reaches itself, even if its group is cut off from itself.
-            u64::from(own == others.as_slice())
-        } else {
-            set.len()
-        }
     }
 }
 
@@ -335,6 +320,7 @@ impl PeriodCollector {
 mod tests {
     use super::*;
     use quorate_engine::collections::ChunkSet;
+    use quorate_engine::fault::Partition;
 
     const NODES: u32 = 7;
 
@@ -344,11 +330,10 @@ mod tests {
     }
 
     /// Brute-force oracle for mutual reachability.
-    fn reach_each_other(connectivity: &Connectivity, from: NodeId, to: NodeId) -> bool {
-        let is_down =
-            |node| [&connectivity.crashed, &connectivity.paused, &connectivity.absent].iter().any(|set| set.contains(node));
+    fn reach_each_other(network: &Network, partitions: &[Partition], from: NodeId, to: NodeId) -> bool {
+        let is_down = |node| [&network.crashed, &network.paused, &network.absent].iter().any(|set| set.contains(node));
         let can_send = |from: NodeId, to: NodeId| {
-            connectivity.partitions.iter().all(|(_, partition)| match partition {
+            partitions.iter().all(|partition| match partition {
                 Partition::Groups(groups) => {
                     let grouped = |node| groups.iter().any(|group| group.contains(node));
                     !grouped(from) || !grouped(to) || groups.iter().any(|group| group.contains(from) && group.contains(to))
@@ -368,35 +353,31 @@ mod tests {
         };
         let mut seen_reachabilities = ChunkSet::new();
         for round in 0..4_000 {
-            let mut connectivity = Connectivity {
-                nodes: NODES,
-                partitions: Vec::new(),
-                crashed: node_set(0),
-                paused: node_set(0),
-                absent: node_set(draw() & draw() & draw()),
-            };
+            let mut network = Network::new(NODES, &node_set(draw() & draw() & draw()));
+            let mut partitions = Vec::new();
             for number in 0..round % 3 {
                 let partition = match draw() % 3 {
                     0 => Partition::OneWay(node_set(draw()), node_set(draw())),
                     1 => Partition::Groups(vec![node_set(draw()), node_set(draw())]),
                     _ => Partition::Groups(vec![node_set(draw() & draw()), node_set(draw() & draw()), node_set(draw())]),
                 };
-                connectivity.apply(&Fault::Partition(number, partition));
+                network.apply(&Fault::Partition(number, partition.clone()));
+                partitions.push(partition);
             }
-            connectivity.apply(&Fault::Crash(node_set(draw() & draw() & draw()), quorate_engine::fault::UnsyncedTail::Lost));
-            connectivity.apply(&Fault::Pause(node_set(draw() & draw() & draw())));
-            let sides = connectivity.sides();
+            network.apply(&Fault::Crash(node_set(draw() & draw() & draw()), quorate_engine::fault::UnsyncedTail::Lost));
+            network.apply(&Fault::Pause(node_set(draw() & draw() & draw())));
+            let sides = network.sides();
             for node in (0..NODES).map(NodeId) {
                 let sides_of_node: Vec<_> = sides.iter().filter(|(set, _)| set.contains(node)).collect();
                 let [(_, reachability)] = sides_of_node[..] else { panic!("{node} is on {} sides", sides_of_node.len()) };
                 let reached_count =
-                    (0..NODES).filter(|other| reach_each_other(&connectivity, node, NodeId(*other))).count() as u64;
+                    (0..NODES).filter(|other| reach_each_other(&network, &partitions, node, NodeId(*other))).count() as u64;
                 let expected = match reached_count {
                     0 => Reachability::Down,
-                    reached if 2 * reached > u64::from(NODES) - connectivity.absent.len() => Reachability::Majority,
+                    reached if 2 * reached > u64::from(NODES) - network.absent.len() => Reachability::Majority,
                     _ => Reachability::Minority,
                 };
-                assert_eq!(*reachability, expected, "{node} reaches {reached_count}, {:?}", connectivity.partitions);
+                assert_eq!(*reachability, expected, "{node} reaches {reached_count}, {partitions:?}");
                 seen_reachabilities.insert(*reachability);
             }
         }

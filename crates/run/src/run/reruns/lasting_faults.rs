@@ -84,9 +84,9 @@ struct Run<'a> {
 impl Run<'_> {
     /// An obstacle excuses the nodes that it stops or separates, and the nodes that wait for those.
     fn review_excuse(&self, excused: Finding) -> Finding {
-        let connectivity = self.outcome.faults().final_connectivity();
-        let is_stranded = is_stranded_among_connected(&excused, self.outcome, &connectivity);
-        if !is_stranded && is_explained_by_separation(&excused, self.outcome, &connectivity) {
+        let paths = self.outcome.faults().final_paths();
+        let is_stranded = is_stranded_among_connected(&excused, self.outcome, &paths);
+        if !is_stranded && is_explained_by_separation(&excused, self.outcome, &paths) {
             return excused;
         }
         let repairs = || Repairs::of(self.job.setup, self.outcome, Scope::Obstacles);
@@ -96,7 +96,7 @@ impl Run<'_> {
         if candidates.any(|repairs| self.persists(&excused, &repairs.without_faults(), is_violated)) {
             return excused.because(Status::Violated, format!("{obstacle}, but the check is violated without that too"));
         }
-        let stays_stranded = |later: &Finding, outcome: &Outcome| is_stranded_among_connected(later, outcome, &connectivity);
+        let stays_stranded = |later: &Finding, outcome: &Outcome| is_stranded_among_connected(later, outcome, &paths);
         let persists_in = |setup: &Setup| self.persists(&excused, setup, stays_stranded);
         if is_stranded && persists_in(&repairs().at_end()) && persists_in(self.job.setup) {
             let doubt = format!("{obstacle}, but replicas that reach each other differ too, and stay so; {HOW_TO_DECIDE}");

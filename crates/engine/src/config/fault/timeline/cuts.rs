@@ -67,29 +67,6 @@ impl FaultTimeline {
         cuts.filter_map(|cut| if let Some(Fault::Partition(_, partition)) = cut { Some(partition) } else { None }).collect()
     }
 
-    /// The nodes that a message of `origin` could reach at the time `at` over any path of running nodes, itself included. Takes
-    /// time in proportion to the number of links.
-    pub fn reachable_from(&self, origin: NodeId, at: Time) -> NodeSet {
-        let partitions: Vec<&Partition> = self.partitions(at).collect();
-        let is_open =
-            |from: NodeId, to: NodeId| self.is_up(to, at) && !partitions.iter().any(|partition| partition.separates(from, to));
-        let Some(graph) = self.links.graph_at(at) else {
-            // In a full mesh, no node relays.
-            return (0..self.node_count).map(NodeId).filter(|to| *to == origin || is_open(origin, *to)).collect();
-        };
-        let (mut is_reached, mut frontier) = (vec![false; self.node_count as usize], vec![origin]);
-        is_reached[origin.index()] = true;
-        while let Some(from) = frontier.pop() {
-            for &to in graph.neighbours(from) {
-                if !is_reached[to.index()] && is_open(from, to) {
-                    is_reached[to.index()] = true;
-                    frontier.push(to);
-                }
-            }
-        }
-        (0..self.node_count).map(NodeId).filter(|node| is_reached[node.index()]).collect()
-    }
-
     /// The changes of the nodes, and those of [who is cut off](crate::cuts::as_cut) as partitions and heals.
     pub fn reachability_changes(&self) -> Vec<(Time, Fault)> {
         use Fault::*;
@@ -110,13 +87,14 @@ impl FaultTimeline {
         changes
     }
 
-    /// Two running nodes without a path between them, in a network that is no full mesh.
-    pub(super) fn disconnected_pair(&self, at: Time) -> Option<(NodeId, NodeId)> {
+    /// Two nodes that run at the end without a path between them, in a network that is no full mesh.
+    pub(super) fn disconnected_pair(&self) -> Option<(NodeId, NodeId)> {
         self.links.final_graph.as_ref()?;
-        let mut running = (0..self.node_count).map(NodeId).filter(|node| self.is_up(*node, at));
+        let paths = self.final_paths();
+        let mut running = (0..self.node_count).map(NodeId).filter(|node| paths.group_of(*node).is_some());
         let first = running.next()?;
-        let reachable = self.reachable_from(first, at);
-        Some((first, running.find(|node| !reachable.contains(*node))?))
+        let reached = paths.reached_from(first);
+        Some((first, running.find(|node| !reached.contains(*node))?))
     }
 
     /// Whether the partition separates two nodes that run at the end.

@@ -4,17 +4,17 @@
 
 #![warn(missing_docs)]
 
-mod connectivity;
 mod cuts;
 mod log;
+mod paths;
 
 use super::Fault;
 use crate::base::collections::ChunkMap;
 use crate::base::id::{NodeId, NodeSet};
 use crate::base::time::{Nanos, Time, format_duration};
-pub use connectivity::Connectivity;
 pub(crate) use cuts::LinkHistory;
 pub(crate) use log::FaultLog;
+pub use paths::Paths;
 use std::fmt;
 
 /// A state that a fault causes, and that lasts until something ends it.
@@ -212,9 +212,9 @@ impl FaultTimeline {
         // Nothing tells which nodes the dead links of a changing network join.
         let has_unknown_cuts = self.links.has_dead_links && !self.links.changes.is_empty();
         self.cut()
-            .filter(|_| self.final_connectivity().is_split())
+            .filter(|_| self.final_paths().is_split())
             .or_else(|| self.obstacle_among(&[RelayDown, Paused, FullDisk]))
-            .or_else(|| self.disconnected_pair(Time::NEVER).map(|(from, to)| Obstacle::Disconnected(from, to)))
+            .or_else(|| self.disconnected_pair().map(|(from, to)| Obstacle::Disconnected(from, to)))
             .or(has_unknown_cuts.then_some(Obstacle::DeadLinks))
     }
 

@@ -9,7 +9,7 @@ use crate::config::fault::Partition;
 
 /// The directed graph of the links that deliver messages between the nodes that are neither down nor paused.
 #[derive(Clone, Debug)]
-pub struct Connectivity {
+pub struct Paths {
     /// By node; `None` if the node is stopped. In a full mesh, the nodes that all cuts treat alike share a vertex.
     vertices: Vec<Option<usize>>,
     successors: Vec<Vec<usize>>,
@@ -18,8 +18,8 @@ pub struct Connectivity {
 }
 
 impl FaultTimeline {
-    /// The connectivity at the end of the run. Takes time in proportion to the number of nodes in a full mesh, and otherwise of links.
-    pub fn final_connectivity(&self) -> Connectivity {
+    /// The paths at the end of the run. Takes time in proportion to the number of nodes in a full mesh, and otherwise of links.
+    pub fn final_paths(&self) -> Paths {
         let cuts = self.lasting_cuts();
         let paused: NodeSet = self.lasting(&[Impairment::Paused]).filter_map(|episode| episode.node).collect();
         let is_running = |node: NodeId| self.is_up(node, Time::NEVER) && !paused.contains(node);
@@ -31,11 +31,11 @@ impl FaultTimeline {
                 reached.map(|to| to.index()).collect()
             };
             let vertices = nodes.clone().map(|node| is_running(node).then_some(node.index())).collect();
-            return Connectivity::new(vertices, nodes.map(successors_of).collect());
+            return Paths::new(vertices, nodes.map(successors_of).collect());
         }
         let (vertices, samples) = classify(nodes.map(|node| is_running(node).then_some(node)), &cuts);
         let successors_of = |from: &NodeId| (0..samples.len()).filter(|to| is_open(*from, samples[*to])).collect();
-        Connectivity::new(vertices, samples.iter().map(successors_of).collect())
+        Paths::new(vertices, samples.iter().map(successors_of).collect())
     }
 }
 
@@ -54,8 +54,8 @@ fn classify(nodes: impl Iterator<Item = Option<NodeId>>, cuts: &[Partition]) -> 
     (node_classes, samples)
 }
 
-impl Connectivity {
-    fn new(vertices: Vec<Option<usize>>, successors: Vec<Vec<usize>>) -> Connectivity {
+impl Paths {
+    fn new(vertices: Vec<Option<usize>>, successors: Vec<Vec<usize>>) -> Paths {
         let mut predecessors = vec![Vec::new(); successors.len()];
         for (from, targets) in successors.iter().enumerate() {
             targets.iter().for_each(|to| predecessors[*to].push(from));
@@ -70,7 +70,7 @@ impl Connectivity {
                 components[*vertex] = Some(root);
             }
         }
-        Connectivity { vertices, successors, components }
+        Paths { vertices, successors, components }
     }
 
     /// Names the group of nodes that the node reaches, and that reach it. `None` if the node is stopped.
