@@ -458,7 +458,8 @@ fn rounds_that_a_run_is_too_short_for_change_no_value() {
         for name in ["cost.messages", "idle.messages"] {
             let expected = plain(&long, name);
             for short in &shorter {
-                assert_near(plain(short, name), expected, 0.12);
+                assert_ne!(short["qualifiers"][name]["is"], "rarely-idle", "{name} of {protocol}");
+                assert_near(metric(short, name), expected, 0.12);
             }
         }
     }
@@ -584,7 +585,8 @@ fn a_report_shows_the_changes_of_leader_that_no_fault_explains() {
         ("--set faults=[{at='2s',crash='leader'}]", false),
         ("--set protocol=token-ring", false),
     ] {
-        assert_eq!(text(&folder, flags).contains("leader.changes"), is_shown, "{flags}");
+        let report = folder.run_line(&format!("run s.toml {flags}")).with_any_verdict();
+        assert_eq!(report.contains("leader.changes"), is_shown, "{flags}");
     }
 }
 
