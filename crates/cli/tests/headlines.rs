@@ -550,6 +550,32 @@ fn a_run_without_rest_is_continued_to_measure_its_idle_traffic() {
 }
 
 #[test]
+fn the_first_election_does_not_lower_the_idle_rate_of_a_busy_run() {
+    let folder =
+        scenario("duration = '3s'\nnodes = 5\nprotocol = 'raft'\nworkload.clients = [{ every = '100ms', mix.updates = 1 }]");
+    assert_near(plain(&report(&folder, ""), "idle.messages"), 32.0, 0.001);
+}
+
+#[test]
+fn a_time_without_a_leader_that_no_request_met_meets_no_bound_on_the_outage() {
+    let folder = scenario(
+        "duration = '8s'\nnodes = 3\nprotocol = 'raft'\nfaults = [{ at = '2s', for = '3s', crash = 'all' }]\n\
+         workload.updates = { at = '1s', from = 0, count = 2, every = '6s' }",
+    );
+    for (bound, status) in [("2s", 3), ("5s", 0)] {
+        check(&folder.run_line(&format!("run s.toml --set expect.back=failover.time<={bound}")), status, &[]);
+    }
+}
+
+#[test]
+fn diff_finds_a_leader_that_is_now_lost() {
+    let folder = scenario("duration = '2s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\nfaults = [{ at = '1s', crash = 2 }]");
+    folder.run_line("run s.toml --seeds 10 --out before").with_any_verdict();
+    folder.run_line("run s.toml --seeds 10 --out after --set faults=[{at='1s',crash=0}]").with_any_verdict();
+    check(&folder.run_line("diff before after --metric failover.leader"), 1, &["failover.leader"]);
+}
+
+#[test]
 fn an_update_long_after_the_clients_have_stopped_lengthens_no_outage() {
     let folder = scenario(
         "duration = '12s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\n\

@@ -129,6 +129,12 @@ impl<'r> HeadlineRun<'r> {
         self.data.continuation.as_deref().unwrap_or(self.data)
     }
 
+    /// Whether a part of the idle rate is an average over the whole run, which includes its start and its work.
+    pub(super) fn has_estimated_idle_rate(&self) -> bool {
+        let Unobserved { always_idle, early, late, unrequested, .. } = self.data.traffic.unobserved;
+        (always_idle + early + late + unrequested).messages > 0
+    }
+
     /// Whether more rest would make the idle rate or the cost certain.
     pub(super) fn lacks_rest(&self) -> bool {
         let is_vague = |name| self.value(name).omissions().any(|omission| omission == Omission::Limit(Limit::RarelyIdle));

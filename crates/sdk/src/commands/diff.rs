@@ -16,6 +16,7 @@ use quorate_run::measure::stored::may_be_derived;
 use quorate_run::run::Unanswered;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::escape::one_line;
+use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -145,7 +146,7 @@ fn compare_point(
     for name in names {
         let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
         let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| plan.defines_metric(name)));
-        if is_stored && !(may_be_derived(name) && is_derived()) {
+        if is_stored && name != FAILOVER_LEADER && !(may_be_derived(name) && is_derived()) {
             let columns = match name.as_str() {
                 FAILED => [failure_indicators(old_rows), failure_indicators(new_rows)],
                 name => [before.column(settings, name)?, after.column(settings, name)?],
@@ -167,7 +168,8 @@ fn compare_point(
                 error => error,
             })
         };
-        let runs = [measure(0)?, measure(1)?];
+        let mut runs = [measure(0)?, measure(1)?];
+        paired.count_kept_leaders(&mut runs);
         metrics.push(MeasuredRuns::compare(runs.each_ref(), &indices, name, rules).map_err(CliError::Input)?);
         missing.push([0, 1].map(|side| indices.iter().filter(|pair| runs[side].lacks_value(pair[side])).count()));
         estimates.push(Some(estimate(runs.each_ref())));

@@ -143,6 +143,13 @@ impl<'a> PairedRuns<'a> {
         result.measure(self.loader, point, &self.rows[side], self.plans()[side].as_ref(), text, &|name| self.column(side, name))
     }
 
+    /// See [`MeasuredRuns::count_kept_leaders`].
+    pub(crate) fn count_kept_leaders(&self, sides: &mut [MeasuredRuns; 2]) {
+        for (side, runs) in sides.iter_mut().enumerate().filter(|(_, runs)| runs.needs_leaders()) {
+            self.column(side, LEADER_RECOVERY).iter().for_each(|recoveries| runs.count_kept_leaders(recoveries));
+        }
+    }
+
     /// A measure that one side lacks leaves the comparison undecided.
     pub(crate) fn judge(&self, bound: &RelativeBound, terms: Terms) -> Result<ComparisonVerdict, CliError> {
         let mut sides = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
@@ -157,8 +164,8 @@ impl<'a> PairedRuns<'a> {
                 "an earlier release measured the base in another way; store it again".to_string(),
             ));
         }
-        for (side, runs) in sides.iter_mut().enumerate().filter(|(_, runs)| terms.is_against_base && runs.needs_leaders()) {
-            self.column(side, LEADER_RECOVERY).iter().for_each(|recoveries| runs.count_kept_leaders(recoveries));
+        if terms.is_against_base {
+            self.count_kept_leaders(&mut sides);
         }
         let mut verdict = relative::judge(bound, sides.each_ref(), &self.pairs, self.are_identical(), terms);
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| sides[1].omits_unanswered()) {

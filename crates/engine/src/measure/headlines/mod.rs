@@ -360,10 +360,12 @@ impl HeadlineMeter {
         });
         let attempts = Attempts::new(with_connections, *self.fault_times.first()?);
         let outage = attempts.longest_outage(&self.fault_times, &self.repair_times, end)?;
-        let is_missed = |loss: &LeaderLoss| {
-            loss.until.is_some_and(|until| until.since(loss.from) > outage.length && !attempts.has_request(loss.from, until))
+        let length_if_missed = |loss: &LeaderLoss| {
+            let until = loss.until.filter(|until| !outage.is_final && !attempts.has_request(loss.from, *until))?;
+            Some(until.since(loss.from))
         };
-        Some(Outage { is_coarse: outage.is_coarse || !outage.is_final && leader_losses.iter().any(is_missed), ..outage })
+        let length_max = leader_losses.iter().filter_map(length_if_missed).fold(outage.length_max, Nanos::max);
+        Some(Outage { length_max, is_coarse: outage.is_coarse || length_max > outage.length, ..outage })
     }
 
     /// The part of the ending that this meter knows.

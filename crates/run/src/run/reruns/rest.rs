@@ -13,16 +13,21 @@ use quorate_scenario::plan::Plan;
 const WORK_MAX: u64 = 1_000_000;
 /// The same for a protocol in Python, whose events take far longer.
 const SLOW_WORK_MAX: u64 = 20_000;
+/// Nor one that would take this many times the work of the run, unless that is below [`SMALL_WORK`].
+const WORK_FACTOR_MAX: u64 = 8;
+const SMALL_WORK: u64 = 100_000;
 /// A run that ends at once would otherwise be repeated often before any round begins.
 const QUIET_MIN: Nanos = SECOND;
 
 pub(in crate::run) fn measure_idle_traffic(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) {
     let lacks_rest = |outcome: &Outcome| HeadlineRun::of(outcome).is_some_and(|run| run.lacks_rest());
-    if plan.protocol.is_opaque || plan.protocol.starts_programs || outcome.cut_short.is_some() || !lacks_rest(outcome) {
+    let is_estimated = HeadlineRun::of(outcome).is_some_and(|run| run.has_estimated_idle_rate() || run.lacks_rest());
+    if plan.protocol.is_opaque || plan.protocol.starts_programs || outcome.cut_short.is_some() || !is_estimated {
         return;
     }
     let work_max = if plan.protocol.has_outside_code { SLOW_WORK_MAX } else { WORK_MAX };
     let (end, own_work) = (outcome.end(), work(outcome));
+    let work_max = work_max.min(own_work.saturating_mul(WORK_FACTOR_MAX).max(SMALL_WORK));
     let first_quiet = end.0.max(QUIET_MIN);
     // At first, the quiet period is taken to be as busy as the run.
     let (mut quiet, mut expected_work, mut last) = (first_quiet, own_work.saturating_mul(2), None);

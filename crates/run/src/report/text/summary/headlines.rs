@@ -98,11 +98,11 @@ impl<'r> HeadlineText<'r> {
     /// The clients' own pauses say nothing about the service. Neither does an ordinary latency, or a run without any success.
     fn outage(&self) -> Option<String> {
         let usual = self.report.metric("op.latency_p50").filter(|_| self.run.work().1 > 0)?;
-        self.run
-            .data
-            .outage
-            .filter(|outage| !outage.is_coarse && (outage.is_final || seconds(outage.length) > 2.0 * usual))
-            .and_then(|_| self.time(FAILOVER_TIME))
+        let outage = self.run.data.outage.filter(|outage| outage.is_final || seconds(outage.length) > 2.0 * usual)?;
+        match outage.is_coarse {
+            true => (outage.length > 0).then(|| format!("at least {}", format_seconds(seconds(outage.length)))),
+            false => self.time(FAILOVER_TIME),
+        }
     }
 
     /// `None` also for 0.
