@@ -536,6 +536,8 @@ fn a_run_without_rest_is_continued_to_measure_its_idle_traffic() {
     let booking = TestFolder::new().json(&["run", "course/booking"]);
     // Once a second, the leader of three nodes sends two heartbeats and gets two answers.
     assert_near(plain(&booking, "idle.messages"), 4.0 / 3.0, 1e-9);
+    // This run ends after 200 ms, before any validator sends its status.
+    assert_eq!(plain(&TestFolder::new().json(&["run", "ledgers/tendermint"]), "idle.messages"), 4.0);
     assert!(booking["ledger"]["account"]["continued_until"].is_number());
 
     let folder = scenario(

@@ -16,30 +16,41 @@ const SLOW_WORK_MAX: u64 = 20_000;
 /// Nor one that would take this many times the work of the run, unless that is below [`SMALL_WORK`].
 const WORK_FACTOR_MAX: u64 = 8;
 const SMALL_WORK: u64 = 100_000;
-/// A run that ends at once would otherwise be repeated often before any round begins.
-const QUIET_MIN: Nanos = SECOND;
+/// In a shorter time, a protocol may still be waiting to begin its rounds.
+const QUIET_MIN: Nanos = 10 * SECOND;
+/// A quiet period that is shorter than so many waits of a timer may lack that timer's rounds.
+const ROUNDS_MIN: u64 = 8;
 
 pub(in crate::run) fn measure_idle_traffic(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) {
     let lacks_rest = |outcome: &Outcome| HeadlineRun::of(outcome).is_some_and(|run| run.lacks_rest());
-    let is_estimated = HeadlineRun::of(outcome).is_some_and(|run| run.has_estimated_idle_rate() || run.lacks_rest());
+    let may_begin_rounds = outcome.end().0 < QUIET_MIN && outcome.last_timer.is_some();
+    let needs_rest = |run: HeadlineRun<'_>| {
+        let is_silent = run.data.traffic.at_rest.messages == 0;
+        run.has_estimated_idle_rate() || run.lacks_rest() || (is_silent && may_begin_rounds)
+    };
+    let is_estimated = HeadlineRun::of(outcome).is_some_and(needs_rest);
     if plan.protocol.is_opaque || plan.protocol.starts_programs || outcome.cut_short.is_some() || !is_estimated {
         return;
     }
     let work_max = if plan.protocol.has_outside_code { SLOW_WORK_MAX } else { WORK_MAX };
     let (end, own_work) = (outcome.end(), work(outcome));
     let work_max = work_max.min(own_work.saturating_mul(WORK_FACTOR_MAX).max(SMALL_WORK));
-    let first_quiet = end.0.max(QUIET_MIN);
-    // At first, the quiet period is taken to be as busy as the run.
+    let affordable = end.0.saturating_mul(work_max / own_work.max(1));
+    let first_quiet = (end.0 / GROWTH).max(QUIET_MIN.min(affordable)).max(1);
+    let quiet_max = first_quiet.saturating_mul(QUIET_DURATIONS_MAX);
+    // A first period that is longer than the run is affordable even if it is as busy.
     let (mut quiet, mut expected_work, mut last) = (first_quiet, own_work.saturating_mul(2), None);
-    while expected_work <= work_max && quiet <= first_quiet.saturating_mul(QUIET_DURATIONS_MAX) {
+    while expected_work <= work_max && quiet <= quiet_max {
         let Some(mut setup) = setup_with_quiet_period(job, end, quiet) else { break };
         setup.settings.only_measures = true;
         let longer_job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
         let longer = run_protocol(plan, || (plan.protocol.run)(&longer_job)).ok().map(|report| report.outcome);
         let Some(longer) = longer.filter(|longer| longer.cut_short.is_none() && longer.end() >= end) else { break };
         expected_work = own_work + work(&longer).saturating_sub(own_work).saturating_mul(GROWTH);
+        // No quiet period awaits a timer that a scenario has turned off by making it long.
+        let awaited_timer = longer.last_timer.map(|due| due.since(longer.ended)).filter(|wait| *wait < quiet_max);
+        let has_rest = !lacks_rest(&longer) && awaited_timer.is_none_or(|wait| wait <= quiet / ROUNDS_MIN);
         quiet = quiet.saturating_mul(GROWTH);
-        let has_rest = !lacks_rest(&longer);
         last = longer.headlines;
         if has_rest {
             break;
