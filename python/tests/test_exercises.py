@@ -45,6 +45,23 @@ RECOVERS_PROMISED_BALLOT = (
     "record for record in records if isinstance(record, Accept)",
     "Accept(record.key, self.promised[record.key], record.value) for record in records if isinstance(record, Accept)",
 )
+RECOVERS_ACCEPTED_BALLOT_AS_PROMISE = (
+    "        self.chosen = {record",
+    "        self.promised |= {key: accept.ballot for key, accept in self.accepted.items()}\n        self.chosen = {record",
+)
+CANCELS_ALL_RETRIES = ("ctx.cancel_timer(chosen.key)", "for key in [chosen.key, *self.proposers]: ctx.cancel_timer(key)")
+
+#: Ignores a timer, and sets it again, while the wall clock is behind its time at the previous timer.
+PACED_BY_WALL_CLOCK = (
+    "    def on_timer(",
+    """    def on_timer(self, ctx, timer):
+        if ctx.wall_clock() < getattr(self, "fired_at", ctx.wall_clock()):
+            return ctx.set_timer(timer, 0.1)
+        self.fired_at = ctx.wall_clock()
+        self.handle_timer(ctx, timer)
+
+    def handle_timer(""",
+)
 
 #: Adds a correct pre-vote to the election. A node grants it only if it has heard no leader lately.
 PRE_VOTE = [
@@ -122,6 +139,7 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 receiver-restarts", "stays-delivered", [("ctx.save(message)", "ctx.append(message)")]),
         ("6 sender-restarts", "nothing-lost", [("{message: set(ctx.others) for", "{message: set() for")]),
         ("6 one-missing", "nothing-lost", [("if nodes:", "if len(nodes) > ctx.nodes - ctx.majority:")]),
+        ("6 clocks-jump-back", "nothing-lost", [PACED_BY_WALL_CLOCK]),
         ("7 sender-alone t=5ms", "nothing-lost", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
     ],
     "register": [
@@ -151,12 +169,15 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
                 ("import dataclass", "import dataclass, replace"),
             ],
         ),
+        ("6 one-of-two-finishes", "answers", [("ctx.reply(request,", 'ctx.cancel_timer("repeat"); ctx.reply(request,')]),
+        ("6 clocks-jump-back", "answers", [PACED_BY_WALL_CLOCK]),
         ("7 write t=70ms", "linearizable", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
     ],
     "election": [
         ("6 minority", "minority-waits", [("self.votes.add(sender)", "self.votes.add(len(self.votes))")]),
         ("6 halves", "minority-waits", [("== ctx.majority", "== (ctx.nodes + 1) // 2")]),
         ("6 late-heartbeats", "terms-grow", [("> self.term:", "> self.term or isinstance(message, Heartbeat):")]),
+        ("6 clocks-jump-back", "live", [PACED_BY_WALL_CLOCK]),
         ("7 voter-restarts t=28ms first=0", "safe", [("ctx.save((self.term, sender))", "ctx.save((self.term, None))")]),
         ("7 late-vote t=14ms first=0", "safe", [COUNTS_OLD_VOTES]),
         ("7 late-vote-after-pre-vote t=14ms first=0", "safe", [*PRE_VOTE, COUNTS_OLD_VOTES]),
@@ -168,6 +189,7 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 decision-missed", "atomic-agreement", [("ctx.save(decision)", "ctx.append(decision)")]),
         ("6 decision-missed", "termination", [("ctx.save(message)", "ctx.append(message)")]),
         ("6 votes-twice", "unanimous-commit", [(".add(sender)", ".add(len(self.yes_voters[transaction]))")]),
+        ("6 clocks-jump-back", "termination", [PACED_BY_WALL_CLOCK]),
         ("7 coordinator t=33ms", "atomic-agreement", [("ctx.save(decision)", "ctx.append(decision); ctx.sync()")]),
         ("7 coordinator t=5ms", "unanimous-commit", [("get(transaction, False)", "get(transaction, True)")]),
     ],
@@ -179,6 +201,9 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 accepted-without-promise-restarts a=0", "agreement", [("record, Prepare | Accept)}", "record, Prepare)}")]),
         ("6 promise-outlives-restart a=0", "agreement", [(" or answer.ballot != proposer.request.ballot", "")]),
         ("6 late-acceptance a=2", "agreement", [("or answer.ballot !=", "or type(answer) is not Accepted and answer.ballot !=")]),
+        ("6 promise-above-accepted-ballot a=0", "agreement", [RECOVERS_ACCEPTED_BALLOT_AS_PROMISE]),
+        ("6 one-of-two-finishes a=0", "answers", [CANCELS_ALL_RETRIES]),
+        ("6 clocks-jump-back a=0", "answers", [PACED_BY_WALL_CLOCK]),
         ("7 acceptor-restarts t=18.5ms", "agreement", [("send_when_durable(sender, self.answer", "send(sender, self.answer")]),
     ],
     "total-order": [
@@ -187,6 +212,7 @@ PLANNED: dict[str, list[tuple[str, str, list[tuple[str, str]]]]] = {
         ("6 gap", "answers", [("Submit(list(self.waiting),", "Submit([],")]),
         ("6 catch-up", "catches-up", [("delivered_count, missed)", "delivered_count, missed[:8])")]),
         ("6 last-lost", "termination", [("ctx.send(SEQUENCER, Submit(list", "self.waiting and ctx.send(SEQUENCER, Submit(list")]),
+        ("6 clocks-jump-back", "answers", [PACED_BY_WALL_CLOCK]),
         ("7 sequencer t=12ms", "ordered", [("ctx.save(message)", "ctx.append(message); ctx.sync()")]),
     ],
 }

@@ -6,8 +6,9 @@ This node sends each message once, and keeps nothing on disk.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
 A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
-A `ctx.save` takes up to 40 ms. A slow disk is a fault, and can take seconds.
-A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+Each `ctx.save` waits for earlier ones, and takes up to 40 ms, but 2 ms at high request rates.
+A slow disk is a fault, and can take seconds. A fault lasts up to about five minutes.
+Every crashed node restarts, and clients do not retry. For all points:
 - Within two seconds of the last fault or request, all nodes have the same messages, among them all accepted ones.
   A node may have missed 150.
 - Once a read at a node has returned a message, all later reads there return it, also right after a restart.

@@ -9,8 +9,8 @@ Keep and announce both facts, by which a scenario finds the leader.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
 A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
-A `ctx.save` takes up to 8 ms. A slow disk is a fault, and can take seconds.
-A fault can last for minutes. A minority can stay down for good. For all points:
+Each `ctx.save` waits for earlier ones, and takes up to 8 ms. A slow disk is a fault, and can take seconds.
+A fault lasts up to about five minutes. A minority can stay down for good. For all points:
 - No two nodes ever lead in the same term, and the term of a running node never falls.
 - A node leads only with the votes of a majority, its own included, and each vote is on disk before it counts.
   So nobody wins while the disks of a majority hang.

@@ -7,10 +7,11 @@ This node answers from its own copy, and tells the others afterwards.
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
 A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
-A `ctx.save` takes up to 15 ms. A slow disk is a fault, and can take seconds.
-A fault can last for minutes. Crashed nodes restart, and clients do not retry. For all points:
+Each `ctx.save` waits for earlier ones, and takes up to 15 ms, but 2 ms at high request rates.
+A slow disk is a fault, and can take seconds. A fault lasts up to about five minutes.
+Crashed nodes restart, and clients do not retry. They send up to about 200 requests a second. For all points:
 - Each key is a linearizable register of its own. A node can have several requests at once, also for one key.
-- Answer every request, unless its node crashes first. Never give up or refuse: some clients wait for minutes.
+- Answer every request, unless its node crashes first. Never give up or refuse: some clients have no timeout.
 - A node that reaches a majority answers within two seconds. Most clients wait only 500 ms, so ask again after about 0.1 seconds.
 """
 

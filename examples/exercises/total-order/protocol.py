@@ -9,11 +9,12 @@ A node may repeat a `ctx.deliver` with the same position. A crash can keep a rec
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
 A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
-A `ctx.save` takes up to 15 ms. A slow disk is a fault, and can take seconds.
-A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+Each `ctx.save` waits for earlier ones, and takes up to 15 ms, but 2 ms at high request rates.
+A slow disk is a fault, and can take seconds. A fault lasts up to about five minutes.
+Every crashed node restarts, and clients do not retry. For all points:
 - Within two seconds of the last fault or request, all nodes have delivered each message that was accepted, or that any
   node has delivered. A node may have missed 150.
-- By then every request has its answer, unless its node has crashed. Never give up or refuse: some clients wait for minutes.
+- By then every request has its answer, unless its node has crashed. Never give up or refuse: some clients have no timeout.
 - While node 0 and a majority reach each other, they answer within one second, also at 100 requests a second.
 """
 

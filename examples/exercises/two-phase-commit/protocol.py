@@ -9,8 +9,9 @@ A crash can keep a record and lose the `ctx.vote`, `ctx.commit` or `ctx.abort` a
 
 The ladder has three to five nodes. A message usually takes up to 50 ms, but can get lost, or arrive twice or seconds late.
 A link can fail in one direction. Nodes pause, and any number can crash at once. Wall clocks differ and jump; timers do not.
-A `ctx.save` takes up to 8 ms. A slow disk is a fault, and can take seconds.
-A fault can last for minutes. Every crashed node restarts, and clients do not retry. For all points:
+Each `ctx.save` waits for earlier ones, and takes up to 8 ms, but 2 ms at high request rates.
+A slow disk is a fault, and can take seconds. A fault lasts up to about five minutes.
+Every crashed node restarts, and clients do not retry. They send up to 50 requests a second, or nine in a burst. For all points:
 - Every node votes as `can_commit` says, and a yes is on disk before it leaves the node. Many transactions run at once.
   A node that learns of the abort first need not vote.
 - Without faults, each transaction commits within one second, unless it has a conflict.
