@@ -168,6 +168,11 @@ PARTS = [
         ['scripts/check-costs "$QUORATE"'],
     ),
     Part(
+        "cost-tables",
+        "Runs every cost table with 4, 7 and 9 nodes, at 1, 80 and 400 ms.",
+        ['scripts/check-cost-tables "$QUORATE"'],
+    ),
+    Part(
         "tables",
         "Runs every table in full, and fails if a cell newly differs from its expected value.",
         ['QUORATE_TABLES_OUT="$OUT" scripts/tables "$QUORATE"'],

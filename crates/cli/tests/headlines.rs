@@ -574,7 +574,7 @@ fn diff_finds_a_leader_that_is_now_lost() {
     let folder = scenario("duration = '2s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\nfaults = [{ at = '1s', crash = 2 }]");
     folder.run_line("run s.toml --seeds 10 --out before").with_any_verdict();
     folder.run_line("run s.toml --seeds 10 --out after --set faults.0.crash=0").with_any_verdict();
-    check(&folder.run_line("diff before after --metric failover.leader"), 1, &["failover.leader"]);
+    assert_says(&folder.run_line("diff before after --metric failover.leader"), 1, &["failover.leader"]);
 }
 
 #[test]
@@ -613,7 +613,8 @@ fn a_report_shows_the_changes_of_leader_that_no_fault_explains() {
         ("--set faults=[{at='2s',crash='leader'}]", false),
         ("--set protocol=token-ring", false),
     ] {
-        let report = folder.run(&words(&format!("run s.toml {flags}"))).with_any_verdict();
+        let report = folder.run(&words(&format!("run s.toml {flags}"))).stdout;
+        assert_contains(&report, &["HELD"]);
         assert_eq!(report.contains("leader.changes"), is_shown, "{flags}");
     }
 }

@@ -51,7 +51,9 @@ pub(in crate::run) fn measure_idle_traffic(plan: &Plan, job: &Job<'_>, outcome: 
         let awaited_timer = longer.last_timer.map(|due| due.since(longer.ended)).filter(|wait| *wait < quiet_max);
         let has_rest = !lacks_rest(&longer) && awaited_timer.is_none_or(|wait| wait <= quiet / ROUNDS_MIN);
         quiet = quiet.saturating_mul(GROWTH);
-        last = longer.headlines;
+        // A continuation that is less certain than the run itself adds nothing to it.
+        let is_informative = !lacks_rest(&longer) || lacks_rest(outcome);
+        last = longer.headlines.filter(|_| is_informative).or(last);
         if has_rest {
             break;
         }

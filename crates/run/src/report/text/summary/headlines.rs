@@ -46,7 +46,7 @@ impl<'r> HeadlineText<'r> {
     /// A row for each measure that has something to say.
     pub(super) fn rows(&self) -> Vec<Row> {
         let cost_label = if self.run.data.operations.has_updates { "cost per update" } else { "cost per read" };
-        let rows = [
+        let mut rows = [
             self.row(cost_label, self.cost(), &[COST_MESSAGES, COST_BYTES, COST_SYNCS], "cost.*"),
             self.row("idle, per node", self.idle(), &[IDLE_MESSAGES, IDLE_BYTES], "idle.*"),
             self.row("propagation", self.propagation(), &[PROPAGATION_P50, PROPAGATION_MAX], "propagation.*"),
@@ -54,6 +54,11 @@ impl<'r> HeadlineText<'r> {
             self.row("without service", self.outage(), &[FAILOVER_TIME], FAILOVER_TIME),
             self.row("catching up", self.time(CATCHUP_TIME), &[CATCHUP_TIME], CATCHUP_TIME),
         ];
+        // A short report drops its last rows first, and a mere lower bound says least.
+        if self.run.data.outage.is_some_and(|outage| outage.is_coarse) {
+            let [.., outage, catch_up] = &mut rows;
+            std::mem::swap(outage, catch_up);
+        }
         rows.into_iter().flatten().collect()
     }
 
