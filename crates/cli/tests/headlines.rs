@@ -629,3 +629,14 @@ fn a_process_that_was_cut_off_rejoins_a_busy_ring() {
         assert!(metric(&report(&folder, flags), "catchup.time") < 2.1, "{flags}: two token-timeouts are 2 s");
     }
 }
+
+#[test]
+fn the_repeat_of_a_lost_token_is_neither_needless_nor_cost() {
+    let folder = scenario(
+        "duration = '10s'\nnodes = 5\nprotocol = 'token-ring'\nnetwork.loss = 0.02\n\
+         workload.updates = { at = '1s', from = 0, count = 10, every = '500ms' }",
+    );
+    let report = report(&folder, "");
+    assert!(metric(&report, "messages.after_loss") > 20.0 * metric(&report, "messages.needless").max(1.0));
+    assert_near(plain(&report, "cost.messages"), 4.0, 0.1);
+}

@@ -37,8 +37,8 @@ pub(crate) struct RetryTracker {
     outgoing: Option<Retry>,
     /// By [`identity`].
     in_flight: HashMap<(u32, u32), Retry>,
-    /// For each node, the repeats to which losses still entitle it.
-    allowances: Vec<u32>,
+    /// For each node, the repeats to which losses still entitle it: of other messages, and of heartbeats.
+    allowances: [Vec<u32>; 2],
     /// Whether all nodes share one allowance, because the ends of a lossy hop are not the nodes that repeat.
     is_pooled: bool,
     pub(crate) counts: RetryCounts,
@@ -56,7 +56,7 @@ impl RetryTracker {
             suspended: HashMap::default(),
             outgoing: None,
             in_flight: HashMap::default(),
-            allowances: Vec::new(),
+            allowances: Default::default(),
             is_pooled: false,
             counts: RetryCounts::default(),
         }
@@ -114,7 +114,7 @@ impl RetryTracker {
                 Some(Retry { cause, is_answer: true })
             }
             _ if is_repeat => {
-                let allowance = self.allowance(link.0);
+                let allowance = self.allowance(link.0, role);
                 let cause = if *allowance > 0 { RetryCause::AfterLoss } else { unentitled };
                 *allowance = allowance.saturating_sub(1);
                 Some(Retry { cause, is_answer: false })
@@ -152,25 +152,28 @@ impl RetryTracker {
     /// Makes all nodes share their allowances from now on.
     pub(crate) fn pool_allowances(&mut self) {
         if !std::mem::replace(&mut self.is_pooled, true) {
-            self.allowances = vec![self.allowances.iter().copied().fold(0, u32::saturating_add)];
+            for allowances in &mut self.allowances {
+                *allowances = vec![allowances.iter().copied().fold(0, u32::saturating_add)];
+            }
         }
     }
 
     /// `key` is that of the message's arrival, if one was scheduled.
     pub(crate) fn lose(&mut self, kind: usize, (from, to): Endpoints, key: Option<Key>) {
         key.into_iter().for_each(|key| self.forget(key));
-        if self.kinds.get(kind).is_some_and(|kind| !matches!(kind.role, MessagePurpose::Heartbeat | MessagePurpose::Client)) {
+        if let Some(role) = self.kinds.get(kind).map(|kind| kind.role).filter(|role| *role != MessagePurpose::Client) {
             for node in [from, to] {
-                let allowance = self.allowance(node);
+                let allowance = self.allowance(node, role);
                 *allowance = allowance.saturating_add(1);
             }
         }
     }
 
-    fn allowance(&mut self, node: NodeId) -> &mut u32 {
+    fn allowance(&mut self, node: NodeId, role: MessagePurpose) -> &mut u32 {
         let index = if self.is_pooled { 0 } else { node.index() };
-        self.allowances.resize(self.allowances.len().max(index + 1), 0);
-        &mut self.allowances[index]
+        let allowances = &mut self.allowances[usize::from(role == MessagePurpose::Heartbeat)];
+        allowances.resize(allowances.len().max(index + 1), 0);
+        &mut allowances[index]
     }
 }
 

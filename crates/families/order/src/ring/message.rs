@@ -97,7 +97,7 @@ pub enum Message {
     Token(Token),
     #[kind("taken", heartbeat)]
     TokenAck(TokenPosition),
-    #[kind("token-again", retry)]
+    #[kind("token-again", heartbeat)]
     TokenRetransmission(Token),
     #[kind("posted-again", retry)]
     DataRetransmission(Envelope),

@@ -327,7 +327,7 @@ impl Process {
             return self.start_probe(ctx);
         }
         passed_token.send_attempts += 1;
-        ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone()));
+        ctx.repeating(|ctx| ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone())));
         let least = ctx.options().ack_timeout;
         self.hand_overs.repeated(ctx, passed_token.to, passed_token.token.position, least);
         let timeout = self.hand_overs.timeout(ctx, passed_token.to, least);
