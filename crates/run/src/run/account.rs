@@ -9,6 +9,8 @@ pub(crate) struct MessageAccount<'r> {
     pub(crate) own: u64,
     pub(crate) idle: u64,
     pub(crate) retries: Retries,
+    /// The retries of all but heartbeats, whose repeats go on while nothing happens.
+    pub(crate) retries_of_work: Retries,
     /// The part of `own` that no closed form covers, by kind.
     pub(crate) uncovered: Vec<(&'static str, u64)>,
     /// `None` unless it predicts at least one message.
@@ -19,8 +21,12 @@ impl MessageAccount<'_> {
     pub(crate) fn of(outcome: &Outcome) -> MessageAccount<'_> {
         let (retries, form) = (&outcome.retries, outcome.closed_form.as_ref());
         let (mut own, mut idle, mut uncovered) = (0, 0, Vec::new());
+        let mut retries_of_work = Retries::default();
         for (index, (kind, counts)) in outcome.ledger.by_kind().enumerate() {
             let first_sends = counts.sent - retries.of_kind(index).sent();
+            if kind.role != MessagePurpose::Heartbeat {
+                retries_of_work = retries_of_work.plus(retries.of_kind(index));
+            }
             if kind.role == MessagePurpose::Heartbeat || form.is_some_and(|form| form.idle_kinds.contains(&kind.name)) {
                 idle += first_sends;
             } else if kind.role != MessagePurpose::Client && first_sends > 0 {
@@ -31,11 +37,12 @@ impl MessageAccount<'_> {
             }
         }
         let closed_form = form.filter(|form| form.units > 0 && form.messages_per_unit > 0.0);
-        MessageAccount { own, idle, retries: retries.total(), uncovered, closed_form }
+        MessageAccount { own, idle, retries: retries.total(), retries_of_work, uncovered, closed_form }
     }
 
     /// The messages other than idle ones, as a multiple of the closed form.
     pub(crate) fn over_closed_form(&self) -> Option<f64> {
-        self.closed_form.map(|form| (self.own + self.retries.sent()) as f64 / (form.messages_per_unit * form.units as f64))
+        self.closed_form
+            .map(|form| (self.own + self.retries_of_work.sent()) as f64 / (form.messages_per_unit * form.units as f64))
     }
 }

@@ -71,8 +71,8 @@ fn explain_excess(run: &RunReport<'_>, account: &MessageAccount<'_>, form: &Clos
     let names: Vec<&str> = kinds.iter().take(KINDS_LISTED_MAX).map(|(name, _)| *name).collect();
     let uncovered = format!("outside the formula ({}{})", names.join(", "), if names.len() < kinds.len() { ", …" } else { "" });
     let mut parts = vec![
-        (account.retries.needless() as f64, "needless retries".to_string()),
-        (account.retries.after_loss as f64, "retries after a loss".to_string()),
+        (account.retries_of_work.needless() as f64, "needless retries".to_string()),
+        (account.retries_of_work.after_loss as f64, "retries after a loss".to_string()),
         (kinds.iter().map(|(_, count)| *count as f64).sum(), uncovered),
     ];
     let rest = excess - parts.iter().map(|(count, _)| count).sum::<f64>();
@@ -84,7 +84,7 @@ fn explain_excess(run: &RunReport<'_>, account: &MessageAccount<'_>, form: &Clos
     let per_unit = |count: f64| format_number(libm::round(count / form.units as f64 * 100.0) / 100.0);
     let mut text = format!(
         "{} messages per {}, for a closed form of {}: {}",
-        per_unit((account.own + account.retries.sent()) as f64),
+        per_unit((account.own + account.retries_of_work.sent()) as f64),
         form.unit,
         format_number(form.messages_per_unit),
         parts.iter().map(|(count, cause)| format!("{} {cause}", per_unit(*count))).collect::<Vec<_>>().join("; ")
