@@ -454,11 +454,14 @@ fn rounds_that_a_run_is_too_short_for_change_no_value() {
     for protocol in ["protocol=kademlia", slow_raft] {
         let report = |seconds: u32| report(&folder, &format!("--set {protocol} --set duration={seconds}s"));
         let long = report(6000);
-        let shorter = [40, 49, 60, 80, 120].map(report);
+        let shorter = [40, 49, 60, 80, 120].map(|seconds| (seconds, report(seconds)));
         for name in ["cost.messages", "idle.messages"] {
             let expected = plain(&long, name);
-            for short in &shorter {
-                assert_ne!(short["qualifiers"][name]["is"], "rarely-idle", "{name} of {protocol}");
+            for (seconds, short) in &shorter {
+                // These runs end before the heartbeat that follows the last update.
+                let is_cut_off = protocol == slow_raft && name == "cost.messages" && *seconds < 50;
+                let mark = short["qualifiers"][name]["is"].as_str();
+                assert_eq!(mark, is_cut_off.then_some("lower-bound"), "{name} of {protocol} in {seconds}s");
                 assert_near(metric(short, name), expected, 0.12);
             }
         }
