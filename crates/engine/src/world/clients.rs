@@ -5,7 +5,6 @@
 //! that replica and the home. `chain` has the messages that led to an event.
 
 use super::byzantine::DelayedSend;
-use super::inbound::InboundMessage;
 use super::operations::ClientReply;
 use super::stream::{Content, Sent, WorldEvent};
 use super::twins::Side;
@@ -19,6 +18,7 @@ use crate::base::queue::Key;
 use crate::base::time::Nanos;
 use crate::base::wire::Wire;
 use crate::config::partitions::Partitions;
+use crate::devices::network::Burst;
 use crate::measure::ledger::Observer;
 use crate::measure::outcome::RunError;
 use crate::protocol::actor::Actor;
@@ -136,17 +136,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// The delay of the next request or reply, or the cause of its loss. The run's script may override the random draw.
     fn client_delay(&mut self, path: &ClientPath, bytes: u64) -> (Result<Nanos, DropCause>, Departure) {
-        let drawn = self.draw_client_delay(path, bytes);
-        let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
+        let unqueued = self.links.unqueued_burst(self.now, path.site_link, bytes);
+        let drawn = self.draw_client_delay(path, unqueued);
+        let burst = drawn.map_or(unqueued, |(_, burst)| burst);
         // The connection keeps its order if the link that it crosses does, or else if the default link does.
         let class = path.site_link.map_or(LinkClass::FIRST, |(from, to)| self.links.class(from, to));
         let fate = self.resolve_fate(path.endpoints, drawn.map(|(delay, _)| Transit::after(delay)));
-        let (fate, departure) = self.depart(path.endpoints, class, fate, queueing_delay);
+        let (fate, departure) = self.depart(path.endpoints, class, fate, burst);
         (fate.map(|transit| transit.delay), departure)
     }
 
-    /// Draws the delay or the loss from the client's random stream. Also returns the part of the delay that is spent in queues.
-    fn draw_client_delay(&mut self, path: &ClientPath, bytes: u64) -> Result<(Nanos, Nanos), DropCause> {
+    /// Draws the delay or the loss from the client's random stream. Also returns the packets as they leave the queues.
+    fn draw_client_delay(&mut self, path: &ClientPath, unqueued: Burst) -> Result<(Nanos, Burst), DropCause> {
         let id = self.client_node(path.client);
         let client = &mut self.clients[path.client as usize];
         let draw = match self.populations.get(client.population as usize) {
@@ -159,12 +160,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         // Untimed drivers (exploration, replay) draw neither delays nor losses.
         if !S::TIMED {
-            return Ok((0, 0));
+            return Ok((0, unqueued));
         }
         let home_delay = self.links.client_delay(id, draw).ok_or(DropCause::Loss)?;
-        let Some(link) = path.site_link else { return Ok((home_delay, 0)) };
-        let (delay, queueing_delay) = self.links.transmit_for_client(self.now, path.endpoints, link, bytes, draw)?;
-        Ok((delay.saturating_add(home_delay), queueing_delay))
+        let Some(link) = path.site_link else { return Ok((home_delay, unqueued)) };
+        let (delay, burst) = self.links.transmit_for_client(self.now, path.endpoints, link, unqueued.bytes, draw)?;
+        Ok((delay.saturating_add(home_delay), burst))
     }
 
     /// Attributes a message that a partition has blocked on this path to that fault.
@@ -195,25 +196,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Err(cause) => self.drop_request(&path, message_number, cause),
             Ok(delay) => {
                 if let Some(key) = self.next_client_key(client, delay) {
+                    let key = self.track_inbound_on(&path, departure, key, header, bytes);
                     self.schedule.push_event(key, to, chain.extended(), Event::RequestArrival(operation, message_number));
-                    self.track_inbound_on(&path, departure, key, bytes, self.request_kind(), MessageKey::Request(message_number));
                 }
             }
         }
     }
 
-    fn track_inbound_on(
-        &mut self,
-        path: &ClientPath,
-        departure: Departure,
-        arrival: Key,
-        bytes: u64,
-        kind: usize,
-        trace_key: MessageKey,
-    ) {
-        let (endpoints, class, waited) = (path.endpoints, LinkClass::CLIENT, departure.wait);
-        if let Some(queue) = self.first_inbound_queue(path.site_link, endpoints.1) {
-            self.track_inbound(arrival, InboundMessage { queue, endpoints, bytes, kind, class, trace_key, waited });
+    /// Returns the key under which to schedule a message whose last packet crosses the path by `arrival`.
+    fn track_inbound_on(&mut self, path: &ClientPath, departure: Departure, arrival: Key, header: MessageHeader, bytes: u64) -> Key {
+        match self.first_inbound_queue(path.site_link, header.to) {
+            Some(queue) => self.track_inbound(arrival, queue, departure, self.sending(header, LinkClass::CLIENT, bytes)),
+            None => arrival,
         }
     }
 
@@ -371,10 +365,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Ok(delay) => {
                 self.operations.replies_in_flight.insert(message_number, reply);
                 let key = Key::new((self.now + delay).0, rank, sequence);
-                self.schedule.push_event(key, to, chain.extended(), Event::ReplyArrival(message_number));
-                let trace_key = MessageKey::Response(message_number);
+                let trace_key = header.message;
                 self.track_unsent(id, UnsentMessage { departure, to, arrival: key, trace_key, kind, class: LinkClass::CLIENT });
-                self.track_inbound_on(&path, departure, key, bytes, kind, trace_key);
+                let key = self.track_inbound_on(&path, departure, key, header, bytes);
+                self.schedule.push_event(key, to, chain.extended(), Event::ReplyArrival(message_number));
             }
         }
     }

@@ -1,37 +1,38 @@
-//! Leads messages through the network's inbound queues. When such a message is due, the driver puts its entry
-//! back with a later time. Untimed drivers see only the final arrival.
+//! Leads messages through the network's inbound queues. When the first packet of such a message is due, the
+//! driver puts its entry back with a later time. Untimed drivers see only the final arrival.
 
 use super::World;
 use super::stream::WorldEvent;
+use super::unsent::Departure;
 use crate::base::id::NodeId;
 use crate::base::link::{DropCause, Endpoints, LinkClass};
 use crate::base::meter::InboundQueue;
 use crate::base::queue::Key;
-use crate::base::time::{Nanos, Time};
+use crate::base::time::Time;
+use crate::devices::network::Burst;
 use crate::measure::events::Occurrence;
 use crate::measure::ledger::Observer;
 use crate::measure::retries::RetryCause;
 use crate::protocol::actor::Actor;
 use crate::protocol::wait_causes::Delay;
-use crate::record::trace::{MessageHeader, MessageKey};
+use crate::record::trace::MessageHeader;
 use crate::world::schedule::Schedule;
 
 /// A message that has an inbound queue ahead of it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct InboundMessage {
-    pub(super) queue: InboundQueue,
-    pub(super) endpoints: Endpoints,
-    pub(super) bytes: u64,
-    pub(super) kind: usize,
-    pub(super) class: LinkClass,
-    pub(super) trace_key: MessageKey,
-    /// In the queues so far.
-    pub(super) waited: Nanos,
+    /// `None` if a queue has dropped the message. The loss is recorded when its tail arrives, since the sender may crash before.
+    queue: Option<InboundQueue>,
+    burst: Burst,
+    sending: Sending,
 }
 
-/// The circumstances of sending, by which measures select the message once its latency is known.
+/// A message whose latency is not known when it is sent, with the circumstances by which measures select it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sending {
+    pub(super) header: MessageHeader,
+    pub(super) class: LinkClass,
+    pub(super) bytes: u64,
     at: Time,
     leader: Option<NodeId>,
     retry: Option<RetryCause>,
@@ -52,11 +53,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if S::TIMED { self.links.first_inbound_queue(link, to) } else { None }
     }
 
-    /// Remembers a message that is being sent, under the key of its scheduled arrival.
+    /// Notes the circumstances of the message that is being sent.
+    pub(super) fn sending(&self, header: MessageHeader, class: LinkClass, bytes: u64) -> Sending {
+        Sending { header, class, bytes, at: self.now, leader: self.leaders.leader(), retry: self.retries.outgoing_cause() }
+    }
+
+    /// Remembers a message whose last packet reaches `queue` at `arrival`. Returns the key at which its first packet does.
     #[cold]
-    pub(super) fn track_inbound(&mut self, arrival: Key, message: InboundMessage) {
-        let sending = Sending { at: self.now, leader: self.leaders.leader(), retry: self.retries.outgoing_cause() };
-        self.inbound.insert(arrival, (message, sending));
+    pub(super) fn track_inbound(&mut self, arrival: Key, queue: InboundQueue, departure: Departure, sending: Sending) -> Key {
+        let burst = departure.burst_at(self.now, Time(arrival.time()));
+        self.inbound.insert(arrival.identity(), InboundMessage { queue: Some(queue), burst, sending });
+        arrival.at(burst.head.0)
     }
 
     #[inline]
@@ -73,42 +80,51 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     #[inline(never)]
     fn enter_inbound_queue(&mut self, key: Key) -> Admission {
-        let Some((message, sending)) = self.inbound.remove(&key) else { return Admission::Due };
-        let InboundMessage { queue, endpoints, bytes, kind, class, trace_key, waited } = message;
-        let to = endpoints.1;
-        let Some((start, end)) = self.links.enqueue_inbound(self.now, queue, endpoints, bytes) else {
-            let header = MessageHeader::new(trace_key, endpoints, kind);
+        let Some(message) = self.inbound.remove(&key.identity()) else { return Admission::Due };
+        let InboundMessage { queue, burst: entering, sending: Sending { header, class, .. } } = message;
+        let Some(queue) = queue else {
             self.emit(WorldEvent::Dropped { header, class: Some(class), cause: DropCause::Queue, arrival: Some(key) });
             return Admission::Lost;
         };
-        let stages = match queue {
-            InboundQueue::SharedLink(_) => [(Delay::SharedLinkQueue, start), (Delay::Transmission, end)],
-            InboundQueue::Ingress => [(Delay::IngressQueue, start), (Delay::Reception, end)],
+        let endpoints = (header.from, header.to);
+        let Some(mut burst) = self.links.enqueue_inbound(entering, queue, endpoints) else {
+            self.inbound.insert(key.identity(), InboundMessage { queue: None, ..message });
+            return Admission::Postponed(key.at(entering.tail.0));
         };
-        self.recorder.waits(|waits| waits.postpone(to, trace_key, stages));
-        self.recorder.log(|log| log.postpone(trace_key, end));
-        let later = Key::new(end.0, key.rank(), key.sequence());
-        let waited = waited.saturating_add(start.since(self.now));
-        if let Some(queue) = self.links.first_inbound_queue(None, to).filter(|next| *next != queue) {
-            self.inbound.insert(later, (InboundMessage { queue, waited, ..message }, sending));
-        } else {
-            self.links.record_total_wait(waited);
-            if class.joins_replicas() {
-                self.record_latency(later, message, sending);
-            }
+        let next_queue = self.links.next_inbound_queue(queue, header.to);
+        if next_queue.is_none() {
+            burst.tail = self.links.arrival_after_inbound(&burst, endpoints);
         }
-        Admission::Postponed(later)
+        // Only the time by which this stage delays the tail is on the critical path.
+        let wait_end = burst.tail.min(entering.tail + (burst.waited - entering.waited));
+        let stages = match queue {
+            InboundQueue::SharedLink(_) => [(Delay::SharedLinkQueue, wait_end), (Delay::Transmission, burst.tail)],
+            InboundQueue::Ingress => [(Delay::IngressQueue, wait_end), (Delay::Reception, burst.tail)],
+        };
+        self.recorder.waits(|waits| waits.postpone(header.to, header.message, stages));
+        self.recorder.record(|trace| trace.reschedule(header.message, burst.tail));
+        if next_queue.is_some() {
+            self.inbound.insert(key.identity(), InboundMessage { queue: next_queue, burst, ..message });
+            return Admission::Postponed(key.at(burst.head.0));
+        }
+        let arrival = key.at(burst.tail.0);
+        self.links.record_total_wait(burst.waited);
+        self.record_latency(arrival, message.sending);
+        Admission::Postponed(arrival)
     }
 
-    fn record_latency(&mut self, arrival: Key, message: InboundMessage, Sending { at, leader, retry }: Sending) {
-        let InboundMessage { endpoints: (from, to), bytes, kind, class, .. } = message;
+    pub(super) fn record_latency(&mut self, arrival: Key, sending: Sending) {
+        let Sending { header: MessageHeader { from, to, kind, .. }, class, bytes, at, leader, retry } = sending;
+        if !class.joins_replicas() {
+            return;
+        }
         let delay = arrival.time() - at.0;
         if let Some(ledger) = self.observer.ledger_mut() {
             ledger.delays_mut(class).record(delay);
         }
         let is_duplicate = arrival.sequence() & 1 == 1;
         if let Some(gatherer) = self.gatherer.as_mut().filter(|_| !is_duplicate) {
-            let event = Occurrence::Message { kind, retry, from, to, class, bytes, delay: Some(delay) };
+            let event = Occurrence::Message { kind: kind.into(), retry, from, to, class, bytes, delay: Some(delay) };
             gatherer.add_latency(at, leader, &event, &mut self.convergence);
         }
     }

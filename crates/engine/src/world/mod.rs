@@ -178,8 +178,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     unsent: UnsentMessages,
     /// One entry for each named step.
     pub(crate) named_steps: StepProgress,
-    /// By the key of the scheduled arrival. Never iterated.
-    inbound: HashMap<Key, (inbound::InboundMessage, inbound::Sending)>,
+    /// By [`Key::identity`]. Never iterated.
+    inbound: HashMap<(u32, u32), inbound::InboundMessage>,
     pub(crate) retries: RetryTracker,
     /// Relayed messages in flight, by hop number.
     hops_in_flight: HashMap<u64, RelayedMessage<A::Message>>,

@@ -3,7 +3,6 @@
 
 use super::World;
 use super::byzantine::DelayedSend;
-use super::inbound::InboundMessage;
 use super::stream::{Content, Sent, WorldEvent};
 use super::triggers::NodeAction;
 use super::twins::Side;
@@ -159,38 +158,28 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         message: A::Message,
     ) -> Option<(LinkArrival, A::Message)> {
         let kind = message.kind();
-        let arrival = self.draw_transit(from, to, route, chain, &message)?;
+        let mut arrival = self.draw_transit(from, to, route, chain, &message)?;
         let content = match arrival.corruption {
             None => Some(message),
             Some(TransitCorruption::Undetected(choice)) => message.forge(choice),
             Some(TransitCorruption::Detected) => None,
         };
-        let keys = [Some(arrival.key), arrival.copy_key].into_iter().flatten();
+        let LinkArrival { departure, class, inbound, .. } = arrival;
+        let keys = std::iter::once(&mut arrival.key).chain(&mut arrival.copy_key);
         // If the message has no content to falsify, treat the corruption as detected.
         let Some(message) = content else {
             for key in keys {
-                let header = MessageHeader::new(key.into(), (from, to), kind);
-                self.emit(WorldEvent::Dropped { header, class: Some(arrival.class), cause: DropCause::Corrupt, arrival: None });
+                let header = MessageHeader::new((*key).into(), (from, to), kind);
+                self.emit(WorldEvent::Dropped { header, class: Some(class), cause: DropCause::Corrupt, arrival: None });
             }
             return None;
         };
-        let LinkArrival { departure, class, .. } = arrival;
         for key in keys {
-            self.retries.expect_arrival(key);
-            self.track_unsent(from, UnsentMessage { departure, to, arrival: key, trace_key: key.into(), kind, class });
-            if let Some((queue, bytes)) = arrival.inbound {
-                self.track_inbound(
-                    key,
-                    InboundMessage {
-                        queue,
-                        endpoints: (from, to),
-                        bytes,
-                        kind,
-                        class,
-                        trace_key: key.into(),
-                        waited: departure.wait,
-                    },
-                );
+            let header = MessageHeader::new((*key).into(), (from, to), kind);
+            self.retries.expect_arrival(*key);
+            self.track_unsent(from, UnsentMessage { departure, to, arrival: *key, trace_key: header.message, kind, class });
+            if let Some((queue, bytes)) = inbound {
+                *key = self.track_inbound(*key, queue, departure, self.sending(header, class, bytes));
             }
         }
         Some((arrival, message))
@@ -217,7 +206,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let bytes = self.links.wire_bytes(from, to, self.links.wire_len(&message));
         let draw = self.stream_keys.network.draw(from.0, draw_index);
         let draw = self.priorities.as_ref().map_or(draw, |priorities| priorities.apply(from, to, draw_index, draw));
-        let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, 0));
+        let unqueued = self.links.unqueued_burst(self.now, Some((from, to)), bytes);
+        let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, unqueued));
         let origin = route.map(|route| route.origin).filter(|origin| self.partitions.blocks(*origin, to));
         let blocked_sender = if self.partitions.blocks(from, to) { Some(from) } else { origin };
         let drawn = if blocked_sender.is_some() {
@@ -229,16 +219,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             without_delay(self.links.draw_corruption((from, to), route, draw))
         } else {
             let sent = self.links.transmit(self.now, (from, to), route, bytes, draw);
-            sent.map(|(transit, queueing_delay)| (self.links.add_kind_delay(transit, kind, draw), queueing_delay))
+            sent.map(|(transit, burst)| (self.links.add_kind_delay(transit, kind, draw), burst))
         };
-        let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
+        let burst = drawn.map_or(unqueued, |(_, burst)| burst);
         // Steps follow the script, so that they also change a recorded run.
         let mut drawn = self.resolve_fate((from, to), drawn.map(|(transit, _)| transit));
         if S::TIMED && !self.named_steps.effects.is_empty() {
             let name = A::message_kinds(&self.options)[kind].name;
             drawn = self.named_steps.decide_fate(&self.run.settings.steps, self.now, name, (from, to), route, drawn);
         }
-        let (transit, departure) = self.depart((from, to), class, drawn, queueing_delay);
+        let (transit, departure) = self.depart((from, to), class, drawn, burst);
         let inbound = self.first_inbound_queue(Some((from, to)), to).map(|queue| (queue, bytes));
         let header = MessageHeader::new(MessageKey::Protocol(rank, sequence), (from, to), kind);
         let (delay, is_queued) = (transit.map(|transit| transit.delay), inbound.is_some());

@@ -8,8 +8,9 @@ use crate::base::collections::{HashMap, HashSet};
 use crate::base::id::NodeId;
 use crate::base::link::{DropCause, Endpoints, LinkClass};
 use crate::base::queue::Key;
-use crate::base::time::{Nanos, Time};
+use crate::base::time::Time;
 use crate::config::script::Fate;
+use crate::devices::network::Burst;
 use crate::measure::ledger::Observer;
 use crate::protocol::actor::Actor;
 use crate::protocol::wait_causes::Delay;
@@ -21,17 +22,26 @@ use crate::world::schedule::{Event, Schedule};
 pub(super) struct Departure {
     /// When the last byte leaves the sender's queues.
     at: Time,
-    /// How long the message waits there behind others.
-    pub(super) wait: Nanos,
+    /// The packets as they leave.
+    burst: Burst,
     /// On an ordered link: when the previous message arrives.
     previous_arrival: Option<Time>,
+}
+
+impl Departure {
+    /// The packets at the end of their link, if the last arrives at `tail`. On an ordered link, they follow the previous message.
+    pub(super) fn burst_at(&self, now: Time, tail: Time) -> Burst {
+        let earliest = self.previous_arrival.map_or(now, |previous| previous.max(now));
+        let head = Time(tail.0.saturating_sub(self.burst.spread())).max(earliest);
+        Burst { head, tail, ..self.burst }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UnsentMessage {
     pub(super) departure: Departure,
     pub(super) to: NodeId,
-    /// The key of the scheduled arrival.
+    /// The key of the arrival at the end of the link.
     pub(super) arrival: Key,
     pub(super) trace_key: MessageKey,
     pub(super) kind: usize,
@@ -43,12 +53,12 @@ pub(super) struct UnsentMessage {
 pub(super) struct UnsentMessages {
     /// In the order of sending. May still include messages that have left.
     by_sender: HashMap<NodeId, Vec<UnsentMessage>>,
-    /// The scheduled arrivals of messages that were lost in a crash.
-    cancelled: HashSet<Key>,
+    /// The messages that were lost in a crash, by [`Key::identity`].
+    cancelled: HashSet<(u32, u32)>,
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Settles the fate of a message that spends `queueing_delay` in its sender's queues. Neither a script nor a step
+    /// Settles the fate of a message that leaves its sender's queues as `burst`. Neither a script nor a step
     /// overrides the order of a link of an ordered `class`.
     #[inline]
     pub(super) fn depart(
@@ -56,12 +66,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         link: Endpoints,
         class: LinkClass,
         mut fate: Fate,
-        queueing_delay: Nanos,
+        burst: Burst,
     ) -> (Fate, Departure) {
-        let wait = self.links.last_queue_wait().min(queueing_delay);
+        let queueing_delay = burst.tail - self.now;
         self.recorder.waits(|waits| {
             waits.plan_departure(&[
-                (Delay::LinkQueue, wait),
+                (Delay::LinkQueue, burst.waited),
                 (Delay::Transmission, queueing_delay),
                 (Delay::Flight, fate.map_or(0, |transit| transit.delay)),
             ])
@@ -74,7 +84,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         // A scripted delay may be shorter than the time in the queues.
         let at = self.now + fate.map_or(0, |transit| transit.delay.min(queueing_delay));
-        (fate, Departure { at, wait, previous_arrival })
+        (fate, Departure { at, burst, previous_arrival })
     }
 
     /// Remembers a message until it has left `from`.
@@ -98,8 +108,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let now = self.now;
         let unsent = self.unsent.by_sender.remove(&id).unwrap_or_default();
         for message in unsent.iter().rev().filter(|message| message.departure.at > now) {
-            self.unsent.cancelled.insert(message.arrival);
-            self.inbound.remove(&message.arrival);
+            self.unsent.cancelled.insert(message.arrival.identity());
+            self.inbound.remove(&message.arrival.identity());
+            self.links.forget_long_arrival((id, message.to));
             let header = MessageHeader::new(message.trace_key, (id, message.to), message.kind);
             self.emit(WorldEvent::Dropped {
                 header,
@@ -119,7 +130,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Whether the due entry with this key is the arrival of a message that was lost in its sender's crash.
     #[inline]
     pub(super) fn take_cancellation(&mut self, key: Key) -> bool {
-        !self.unsent.cancelled.is_empty() && self.unsent.cancelled.remove(&key)
+        !self.unsent.cancelled.is_empty() && self.unsent.cancelled.remove(&key.identity())
     }
 
     /// Frees the message that a cancelled arrival refers to.

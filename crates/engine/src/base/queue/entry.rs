@@ -31,6 +31,18 @@ impl Key {
     pub const fn sequence(self) -> u32 {
         self.0 as u32
     }
+
+    /// The rank and the sequence number, which identify an entry even if it is postponed.
+    #[inline]
+    pub(crate) const fn identity(self) -> (u32, u32) {
+        (self.rank(), self.sequence())
+    }
+
+    /// The key of the same entry at another time.
+    #[inline]
+    pub(crate) const fn at(self, time: u64) -> Self {
+        Self::new(time, self.rank(), self.sequence())
+    }
 }
 
 /// Metadata of an event, packed into 32 bits: class (2 bits), timer (6), incarnation (8) and causal depth (16).

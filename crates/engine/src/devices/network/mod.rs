@@ -35,6 +35,7 @@ pub(crate) use degradations::DegradationStats;
 use degradations::{Degradations, Hop};
 use inbound::InboundQueues;
 use order::LinkOrder;
+pub(crate) use queues::Burst;
 use queues::Queues;
 use sites::Sites;
 use std::sync::Arc;
@@ -236,7 +237,7 @@ impl Links {
         self.kind(from, to).packets.map_or(message_bytes, |packets| packets.bytes(message_bytes))
     }
 
-    /// Sends a message of `bytes` bytes to a neighbour. Also returns the time until its last byte has left the sender.
+    /// Sends a message of `bytes` bytes to a neighbour. Also returns its packets as they leave the sender.
     /// `route` is set for the last hop of a relayed message.
     ///
     /// # Errors
@@ -249,7 +250,7 @@ impl Links {
         route: Option<&Route>,
         bytes: u64,
         draw: u64,
-    ) -> Result<(Transit, Nanos), DropCause> {
+    ) -> Result<(Transit, Burst), DropCause> {
         self.transmit_over(now, link, link, route, bytes, draw)
     }
 
@@ -273,18 +274,16 @@ impl Links {
         route: Option<&Route>,
         bytes: u64,
         draw: u64,
-    ) -> Result<(Transit, Nanos), DropCause> {
+    ) -> Result<(Transit, Burst), DropCause> {
         let index = self.sites.link(link_endpoints.0, link_endpoints.1);
         let kind = &self.kinds[index];
-        let queueing_delay = if self.queues.may_delay(from, kind.bandwidth.as_ref()) {
-            let delay = self.queues.enqueue(now, (from, to), (index, kind.bandwidth.as_ref()), bytes).ok_or(DropCause::Queue)?;
+        let mut burst = Burst::of_message(now, bytes, kind.packet_bytes());
+        if self.queues.may_delay(from, kind.bandwidth.as_ref()) {
+            burst = self.queues.enqueue(burst, (from, to), (index, kind.bandwidth.as_ref())).ok_or(DropCause::Queue)?;
             if self.first_inbound_queue(Some(link_endpoints), to).is_none() {
-                self.queues.waits.record(self.queues.last_wait);
+                self.queues.waits.record(burst.waited);
             }
-            delay
-        } else {
-            0
-        };
+        }
         let loss_trials = kind.packets.filter(|_| self.loses_packets).map_or(1, |packets| packets.count_in(bytes));
         let effects = match now >= self.lossless_from && !kind.rules.loses_all() {
             true => MessageEffects::default(),
@@ -299,13 +298,14 @@ impl Links {
             let hop = Hop { endpoints: (from, to), link: link_endpoints, route };
             self.degradations.apply(hop, draw, loss_trials, &kind.delay, &mut transit)?;
         }
-        transit.add_delay(queueing_delay);
-        Ok((transit, queueing_delay))
+        transit.add_delay(burst.tail - now);
+        Ok((transit, burst))
     }
 
-    /// How long the message that was queued last waits behind others.
-    pub(crate) fn last_queue_wait(&self) -> Nanos {
-        self.queues.last_wait
+    /// The packets of a message that meets no queue at its sender. Without a `link`, they are those of the first link.
+    pub(crate) fn unqueued_burst(&self, now: Time, link: Option<Endpoints>, bytes: u64) -> Burst {
+        let kind = link.map_or(&self.kinds[0], |(from, to)| self.kind(from, to));
+        Burst::of_message(now, bytes, kind.packet_bytes())
     }
 
     /// Empties the queues of a node's network interface and of its links.
@@ -329,7 +329,7 @@ impl Links {
         effects.corruption.is_none().then(|| delay.sample(draw).saturating_add(effects.reordering_delay))
     }
 
-    /// The delay of a client's message between its home replica and another replica, and the part of it spent in queues. In
+    /// The delay of a client's message between its home replica and another replica, and its packets as they leave the queues. In
     /// `link_endpoints`, the home replica stands in for the client. Each client has its own queues, so a client delays neither
     /// other clients nor the replicas.
     ///
@@ -342,10 +342,10 @@ impl Links {
         link_endpoints: Endpoints,
         bytes: u64,
         draw: u64,
-    ) -> Result<(Nanos, Nanos), DropCause> {
+    ) -> Result<(Nanos, Burst), DropCause> {
         let draw = lane(draw, HOME_TO_REPLICA_LANE);
-        let (transit, queueing_delay) = self.transmit_over(now, endpoints, link_endpoints, None, bytes, draw)?;
-        if transit.corruption.is_some() { Err(DropCause::Loss) } else { Ok((transit.delay, queueing_delay)) }
+        let (transit, burst) = self.transmit_over(now, endpoints, link_endpoints, None, bytes, draw)?;
+        if transit.corruption.is_some() { Err(DropCause::Loss) } else { Ok((transit.delay, burst)) }
     }
 
     pub(crate) fn start_degradation(&mut self, now: Time, id: u32, degradation: &Degradation, fault_index: usize) {
@@ -408,6 +408,11 @@ impl Links {
 }
 
 impl LinkKind {
+    /// The size of a full packet. A link without packets still passes a long message on before its end has come.
+    fn packet_bytes(&self) -> u64 {
+        self.packets.unwrap_or(Packets::ETHERNET).full_bytes()
+    }
+
     fn fast_path(&self) -> Option<FastPath> {
         let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
         let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();
@@ -416,9 +421,16 @@ impl LinkKind {
 }
 
 impl Packets {
+    /// A segment of TCP over IPv4 in a frame of 1,500 bytes.
+    pub const ETHERNET: Packets = Packets { payload_bytes: 1_460, header_bytes: 40 };
+
+    fn full_bytes(&self) -> u64 {
+        u64::from(self.payload_bytes) + u64::from(self.header_bytes)
+    }
+
     /// The number of packets of a message that has this size with its headers.
     fn count_in(&self, wire_bytes: u64) -> u64 {
-        wire_bytes.div_ceil(u64::from(self.payload_bytes) + u64::from(self.header_bytes)).max(1)
+        wire_bytes.div_ceil(self.full_bytes()).max(1)
     }
 
     /// The size of a message including packet headers. An empty message takes one packet.

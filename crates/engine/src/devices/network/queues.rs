@@ -1,11 +1,44 @@
 //! FIFO queues of bandwidth-limited links and network interfaces. A queue stores only the time at which it will be empty.
+//!
+//! What passes a queue is a [`Burst`] of packets. Its first packet moves on while later ones still arrive, so the stages of a path
+//! overlap, and the slowest decides how long the burst takes.
 
 use crate::base::collections::HashMap;
 use crate::base::histogram::WaitTimes;
 use crate::base::id::NodeId;
+use crate::base::link::Endpoints;
 use crate::base::meter::{Meter, QueueId};
 use crate::base::time::{Nanos, SECOND, Time};
 use crate::config::setup::{Bandwidth, Setup};
+
+/// Packets that were sent back to back, at some stage of their path.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Burst {
+    /// When the first packet is complete at this stage.
+    pub(crate) head: Time,
+    /// When the last one is. Never before `head`.
+    pub(crate) tail: Time,
+    /// With headers.
+    pub(crate) bytes: u64,
+    /// The size of a full packet, with its header. At least 1.
+    pub(crate) packet_bytes: u64,
+    /// How long the head has waited behind other bursts so far.
+    pub(crate) waited: Nanos,
+    /// Whether a full queue drops only the packets that do not fit. Otherwise it drops all.
+    pub(crate) is_divisible: bool,
+}
+
+impl Burst {
+    /// A message that is ready at its sender, and needs all its packets.
+    pub(super) fn of_message(now: Time, bytes: u64, packet_bytes: u64) -> Burst {
+        Burst { head: now, tail: now, bytes, packet_bytes, waited: 0, is_divisible: false }
+    }
+
+    /// The time from the first packet to the last.
+    pub(crate) fn spread(&self) -> Nanos {
+        self.tail - self.head
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Queues {
@@ -15,8 +48,6 @@ pub(super) struct Queues {
     interfaces: Vec<Option<(Bandwidth, Queue)>>,
     /// Total time that each message spent in queues.
     pub(super) waits: WaitTimes,
-    /// The wait of the latest message in its sender's queues.
-    pub(super) last_wait: Nanos,
     pub(super) meter: Meter,
 }
 
@@ -55,23 +86,22 @@ impl Queue {
         Queue { busy_until: 0, id }
     }
 
-    /// Like [`reserve`], and reports to the meter.
-    pub(super) fn push(
-        &mut self,
-        ready_at: u64,
-        rate: &Bandwidth,
-        bytes: u64,
-        total_wait: &mut Nanos,
-        meter: &mut Meter,
-    ) -> Option<u64> {
-        let start = self.busy_until.max(ready_at);
-        let Some(end) = reserve(&mut self.busy_until, ready_at, rate, bytes, total_wait) else {
-            meter.record_drop(&mut self.id, Time(ready_at));
-            return None;
-        };
-        meter.record_job(&mut self.id, Time(ready_at), start - ready_at);
-        meter.record_busy(&mut self.id, Time(start), Time(end));
-        Some(end)
+    /// Returns the burst as it leaves the queue, or `None` if nothing of it fits.
+    pub(super) fn push(&mut self, burst: Burst, rate: &Bandwidth, meter: &mut Meter) -> Option<Burst> {
+        let start = burst.head.max(Time(self.busy_until));
+        let wait = start - burst.head;
+        let accepted = rate.accepted_bytes(&burst, wait);
+        if accepted != Some(burst.bytes) {
+            meter.record_drop(&mut self.id, burst.head);
+        }
+        let bytes = accepted?;
+        let end = start + rate.transmission_time(bytes);
+        self.busy_until = end.0;
+        meter.record_job(&mut self.id, burst.head, wait);
+        meter.record_busy(&mut self.id, start, end);
+        let packet_time = if bytes <= burst.packet_bytes { end - start } else { rate.transmission_time(burst.packet_bytes) };
+        let waited = burst.waited.saturating_add(wait);
+        Some(Burst { head: start + packet_time, tail: end.max(burst.tail + packet_time), bytes, waited, ..burst })
     }
 
     fn clear(&mut self, now: Time, meter: &mut Meter) {
@@ -88,7 +118,7 @@ impl Queues {
             hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((egress, Queue::new(node, None))));
         }
         let meter = Meter::new(&run.settings.metered_periods);
-        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), last_wait: 0, meter }
+        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), meter }
     }
 
     pub(super) fn has_interfaces(&self) -> bool {
@@ -101,26 +131,18 @@ impl Queues {
         link.is_some() || self.interfaces.get(from.index()).is_some_and(Option::is_some)
     }
 
-    /// Queues a message at the sender's interface and then at `link`, given as (index in the setup, bandwidth). Returns the time
-    /// until the last byte has entered the link, or `None` if a queue is full. A message that the link's queue rejects still uses
-    /// interface bandwidth.
-    pub(super) fn enqueue(
-        &mut self,
-        now: Time,
-        (from, to): (NodeId, NodeId),
-        link: (usize, Option<&Bandwidth>),
-        bytes: u64,
-    ) -> Option<Nanos> {
-        let (mut ready_at, mut total_wait) = (now.0, 0);
+    /// Passes a burst through the sender's interface and then through `link`, given as (index in the setup, bandwidth). Returns
+    /// `None` if a queue is full. What the link's queue rejects still uses interface bandwidth.
+    pub(super) fn enqueue(&mut self, mut burst: Burst, (from, to): Endpoints, link: (usize, Option<&Bandwidth>)) -> Option<Burst> {
+        let now = burst.head;
         if let Some(Some((rate, queue))) = self.interfaces.get_mut(from.index()) {
-            ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
+            burst = queue.push(burst, rate, &mut self.meter)?;
         }
         if let (link_index, Some(rate)) = link {
             let queue = self.links.entry(from).or_default().get(now, from, (to, link_index as u32));
-            ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
+            burst = queue.push(burst, rate, &mut self.meter)?;
         }
-        self.last_wait = total_wait;
-        Some(ready_at - now.0)
+        Some(burst)
     }
 
     pub(super) fn clear(&mut self, sender: NodeId, now: Time) {
@@ -130,25 +152,30 @@ impl Queues {
     }
 }
 
-/// Queues a message. Returns the time at which its last byte leaves, or `None` if the queue is full.
-fn reserve(busy_until: &mut u64, ready_at: u64, rate: &Bandwidth, bytes: u64, total_wait: &mut Nanos) -> Option<u64> {
-    let wait = busy_until.saturating_sub(ready_at);
-    if let Some(capacity) = rate.queue_bytes {
-        let queued_bytes = u128::from(wait) * u128::from(rate.bytes_per_second) / u128::from(SECOND);
-        if queued_bytes + u128::from(bytes) > u128::from(capacity) {
-            return None;
-        }
-    }
-    *total_wait = total_wait.saturating_add(wait);
-    *busy_until = (*busy_until).max(ready_at).saturating_add(rate.transmission_time(bytes));
-    Some(*busy_until)
-}
-
 impl Bandwidth {
     /// The time to transmit this many bytes, rounded up.
     pub fn transmission_time(&self, bytes: u64) -> Nanos {
         let nanos = (u128::from(bytes) * u128::from(SECOND)).div_ceil(u128::from(self.bytes_per_second));
         u64::try_from(nanos).unwrap_or(u64::MAX)
+    }
+
+    /// The bytes that pass in this time, rounded down.
+    pub(super) fn bytes_in(&self, time: Nanos) -> u64 {
+        let bytes = u128::from(time) * u128::from(self.bytes_per_second) / u128::from(SECOND);
+        u64::try_from(bytes).unwrap_or(u64::MAX)
+    }
+
+    /// How much of a burst fits into the queue, if that needs `wait` to drain. `None` if nothing does.
+    fn accepted_bytes(&self, burst: &Burst, wait: Nanos) -> Option<u64> {
+        let Some(capacity) = self.queue_bytes else { return Some(burst.bytes) };
+        // The queue drains while the packets of a divisible burst arrive.
+        let drained = if burst.is_divisible { self.bytes_in(burst.spread()) } else { 0 };
+        let room = capacity.saturating_add(drained).checked_sub(self.bytes_in(wait))?;
+        if burst.bytes <= room {
+            return Some(burst.bytes);
+        }
+        let whole_packets = room - room % burst.packet_bytes;
+        (burst.is_divisible && whole_packets > 0).then_some(whole_packets)
     }
 }
 
@@ -157,37 +184,69 @@ mod tests {
     use super::*;
     use crate::base::latency::Distribution;
 
+    /// One byte takes 1 µs.
+    const RATE: Bandwidth = Bandwidth { bytes_per_second: 1_000_000, queue_bytes: None };
+
+    fn message(at: u64, bytes: u64) -> Burst {
+        Burst::of_message(Time(at), bytes, 100)
+    }
+
+    fn empty_queue() -> Queue {
+        Queue::new(NodeId(0), None)
+    }
+
+    fn no_queues() -> Queues {
+        Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }))
+    }
+
     #[test]
     fn queues_are_first_in_first_out_and_reject_messages_when_full() {
-        let rate = Bandwidth { bytes_per_second: 1_000_000, queue_bytes: Some(250) };
-        let (mut busy_until, mut waited) = (0, 0);
-        let mut send = |at, bytes| reserve(&mut busy_until, at, &rate, bytes, &mut waited);
-        assert_eq!(send(0, 100), Some(100_000));
-        assert_eq!(send(0, 100), Some(200_000), "waits for the first message");
+        let rate = Bandwidth { queue_bytes: Some(250), ..RATE };
+        let mut queue = empty_queue();
+        let mut send = |at, bytes| queue.push(message(at, bytes), &rate, &mut Meter::new(&[])).map(|left| (left.waited, left.tail.0));
+        assert_eq!(send(0, 100), Some((0, 100_000)));
+        assert_eq!(send(0, 100), Some((100_000, 200_000)), "waits for the first message");
         assert_eq!(send(0, 100), None, "300 bytes exceed the capacity of 250");
-        assert_eq!(send(50_000, 100), Some(300_000), "half of the first message has left");
-        assert_eq!(send(1_000_000, 1), Some(1_001_000), "an idle link starts immediately");
-        assert_eq!(waited, 250_000);
+        assert_eq!(send(50_000, 100), Some((150_000, 300_000)), "half of the first message has left");
+        assert_eq!(send(1_000_000, 1), Some((0, 1_001_000)), "an idle link starts immediately");
+    }
+
+    #[test]
+    fn two_stages_take_the_time_of_the_slower_and_one_packet_of_the_other() {
+        let fast = Bandwidth { bytes_per_second: 10_000_000, ..RATE };
+        for rates in [[RATE, fast], [fast, RATE]] {
+            let pass = |burst, rate| empty_queue().push(burst, rate, &mut Meter::new(&[]));
+            let left = rates.iter().try_fold(message(0, 1_000), pass).unwrap();
+            assert_eq!((left.head, left.tail), (Time(110_000), Time(1_010_000)));
+        }
+    }
+
+    #[test]
+    fn a_divisible_burst_loses_only_the_packets_that_do_not_fit() {
+        let rate = Bandwidth { queue_bytes: Some(250), ..RATE };
+        for (spread, accepted) in [(0, 200), (400_000, 600), (900_000, 1_000)] {
+            let burst = Burst { tail: Time(spread), is_divisible: true, ..message(0, 1_000) };
+            assert_eq!(empty_queue().push(burst, &rate, &mut Meter::new(&[])).unwrap().bytes, accepted);
+        }
     }
 
     #[test]
     fn only_busy_links_keep_a_queue() {
-        let mut queues = Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }));
-        let rate = Bandwidth { bytes_per_second: 1_000_000, queue_bytes: None };
-        let mut send = |at, to, bytes| queues.enqueue(Time(at), (NodeId(0), NodeId(to)), (0, Some(&rate)), bytes);
+        let mut queues = no_queues();
+        let mut send = |at, to, bytes| queues.enqueue(message(at, bytes), (NodeId(0), NodeId(to)), (0, Some(&RATE))).unwrap().tail.0 - at;
         send(0, 1, 1_000_000);
-        (2..1_000).for_each(|to| assert_eq!(send(u64::from(to) * 10_000, to, 1), Some(1_000)));
-        assert_eq!(send(SECOND / 2, 1, 1), Some(SECOND / 2 + 1_000));
+        (2..1_000).for_each(|to| assert_eq!(send(u64::from(to) * 10_000, to, 1), 1_000));
+        assert_eq!(send(SECOND / 2, 1, 1), SECOND / 2 + 1_000);
         assert!(queues.links[&NodeId(0)].queues.len() <= 5);
     }
 
     #[test]
     fn a_replica_that_moves_to_a_faster_link_does_not_wait_for_the_slow_one() {
-        let mut queues = Queues::new(&Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 }));
-        let [slow, fast] = [1_000, 1_000_000].map(|bytes_per_second| Bandwidth { bytes_per_second, queue_bytes: None });
-        let mut send = |link| queues.enqueue(Time::ZERO, (NodeId(0), NodeId(1)), link, 100);
-        assert_eq!(send((0, Some(&slow))), Some(SECOND / 10));
-        assert_eq!(send((1, Some(&fast))), Some(100_000));
-        assert_eq!(send((0, Some(&slow))), Some(SECOND / 5), "the slow link is still busy with its first message");
+        let mut queues = no_queues();
+        let slow = Bandwidth { bytes_per_second: 1_000, ..RATE };
+        let mut send = |link| queues.enqueue(message(0, 100), (NodeId(0), NodeId(1)), link).unwrap().tail.0;
+        assert_eq!(send((0, Some(&slow))), SECOND / 10);
+        assert_eq!(send((1, Some(&RATE))), 100_000);
+        assert_eq!(send((0, Some(&slow))), SECOND / 5, "the slow link is still busy with its first message");
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct RetryTracker {
     suspended: HashMap<u64, SendScope>,
     /// Set if the message that is being routed is a retry.
     outgoing: Option<Retry>,
-    /// By [`identity`].
+    /// By [`Key::identity`].
     in_flight: HashMap<(u32, u32), Retry>,
     /// For each node, the repeats to which losses still entitle it: of other messages, and of heartbeats.
     allowances: [Vec<u32>; 2],
@@ -92,7 +92,7 @@ impl RetryTracker {
     #[inline]
     pub(crate) fn receive(&mut self, key: Key, (from, to): Endpoints) {
         if !self.in_flight.is_empty()
-            && let Some(Retry { cause, is_answer: false }) = self.in_flight.remove(&identity(key))
+            && let Some(Retry { cause, is_answer: false }) = self.in_flight.remove(&key.identity())
         {
             self.set_scope(SendScope { repeating: 0, answering: Some(((to, from), cause)) });
         }
@@ -125,7 +125,7 @@ impl RetryTracker {
 
     /// Starts the routing of the hops that follow the one with this key.
     pub(crate) fn start_relaying(&mut self, key: Key) {
-        self.outgoing = self.in_flight.get(&identity(key)).copied();
+        self.outgoing = self.in_flight.get(&key.identity()).copied();
     }
 
     #[inline]
@@ -141,12 +141,12 @@ impl RetryTracker {
     #[inline]
     pub(crate) fn expect_arrival(&mut self, key: Key) {
         if let Some(retry) = self.outgoing {
-            self.in_flight.insert(identity(key), retry);
+            self.in_flight.insert(key.identity(), retry);
         }
     }
 
     pub(crate) fn forget(&mut self, key: Key) {
-        self.in_flight.remove(&identity(key));
+        self.in_flight.remove(&key.identity());
     }
 
     /// Makes all nodes share their allowances from now on.
@@ -175,9 +175,4 @@ impl RetryTracker {
         allowances.resize(allowances.len().max(index + 1), 0);
         &mut allowances[index]
     }
-}
-
-/// The part of an arrival's key that stays if the arrival is postponed.
-fn identity(key: Key) -> (u32, u32) {
-    (key.rank(), key.sequence())
 }

@@ -63,7 +63,7 @@ impl<A: Actor> Debug for MessageContent<A> {
     }
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct MessageHeader {
     pub(crate) message: MessageKey,
     pub(crate) from: NodeId,
@@ -333,6 +333,18 @@ impl<A: Actor> Recording<A> {
         let send_event = self.push(at, from, TraceEventKind::Send { message, to, kind, fate, content }, cause, operation);
         if fate.is_ok() {
             self.causes.sent.insert(key, (message, send_event));
+        }
+    }
+
+    /// Moves the scheduled arrival of a message in flight.
+    #[cold]
+    pub(crate) fn reschedule(&mut self, key: MessageKey, arrival: Time) {
+        self.log(|log| log.postpone(key, arrival));
+        let Some((_, sent)) = self.causes.sent.get(&key) else { return };
+        match &mut self.events[sent.index as usize].kind {
+            TraceEventKind::Send { fate, .. } => *fate = Ok(arrival),
+            TraceEventKind::Copy { arrives, .. } => *arrives = arrival,
+            other => unreachable!("{key:?} is in flight, but began with {other:?}"),
         }
     }
 
