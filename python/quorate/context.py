@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 SEND, BROADCAST, MULTICAST, REPLY, REFUSE, REDIRECT, SET_TIMER, CANCEL_TIMER, APPEND, SYNC, HALT, FACT, OBSERVE = range(13)
 STATE, APPLIED, CHOSE, ASK_CHOICE, ASK_FRACTION, ASK_CLOCKS, BECAME, VIOLATED, RAISED, REFUSED, ANSWER, EVENTUALLY = range(13, 25)
 HOLDS, RESEND, CHANGED, LEFT_OUT, ASK_INPUTS, ASK_TERMINAL, START_WAIT, FINISH_WAIT, CANCEL_WAIT = range(25, 34)
-DECIDE, VOTE, END_TRANSACTION, DELIVER = range(34, 38)
+DECIDE, VOTE, END_TRANSACTION, DELIVER, CANCEL_SEND = range(34, 39)
 
 # The inputs of an event are words: the restarts with the length of the inbox above them, the two clocks, and the next draws.
 WALL_CLOCK, MONOTONIC_CLOCK, FIRST_DRAW = 8, 16, 24
@@ -137,6 +137,10 @@ class Context:
     def resend(self, to: int, message: Any) -> None:
         """Like `send`, for content that this node has sent before. Reports count the message and its answer as retries."""
         self._effects.append((RESEND, self._node(to), self._kinds[type(message)], self._encode(message)))
+
+    def cancel_send(self, to: int, message: Any) -> None:
+        """Withdraws an equal message for `to`, if it still waits in a TCP connection and none of its bytes has been sent."""
+        self._effects.append((CANCEL_SEND, self._node(to), self._kinds[type(message)], self._encode(message)))
 
     def broadcast(self, message: Any) -> None:
         """Sends the message to all other nodes."""

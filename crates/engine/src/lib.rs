@@ -43,7 +43,7 @@ pub use base::{
 };
 pub use config::{
     connectivity, cuts, event_queries, exploration, fault, moment_watcher, monitoring_settings, named_steps, nemesis, script,
-    setup, state, stored, storm_limits, timetable, topology, workload,
+    setup, state, stored, storm_limits, timetable, topology, transport, workload,
 };
 pub use devices::{clock, disk};
 pub use drivers::erased;

@@ -117,7 +117,7 @@ impl Shared {
                     .links
                     .iter()
                     .all(|link| link.loss.is_never() && link.bursts.is_none() && link.corruption.is_none()),
-            has_ordered_links: setup.settings.ordered_links,
+            has_ordered_links: setup.settings.ordered_links || setup.network.links[0].transport.is_tcp(),
             has_wipes: setup
                 .faults
                 .iter()
@@ -217,7 +217,7 @@ const KINDS_MAX: usize = 64;
 const NAME_LENGTH_MAX: usize = 40;
 
 impl Kinds {
-    /// Starts with the kinds that triggers, service times, delays and measures name, because the engine looks them up before the run.
+    /// Starts with the kinds that triggers, service times, delays, priorities and measures name, because the engine looks them up before the run.
     fn named_in(setup: &Setup) -> Kinds {
         let patterns = setup.settings.nemesis.iter().flat_map(|nemesis| &nemesis.kinds);
         let events = setup.faults.iter().filter_map(|fault| Some(fault.trigger.as_ref()?.event));
@@ -226,7 +226,7 @@ impl Kinds {
             _ => None,
         });
         let served = setup.hosts.iter().flat_map(|hosts| &hosts.services_by_kind).map(|service| service.kind);
-        let served = served.chain(setup.settings.delays_by_kind.keys().copied());
+        let served = served.chain(setup.settings.delays_by_kind.keys().chain(&setup.settings.priorities).copied());
         let selections = setup.settings.queries().iter().flat_map(Query::selections);
         let of_messages = selections.filter(|selection| selection.source == EventSource::Messages);
         let measured = of_messages.flat_map(|selection| selection.kinds.iter().flatten().copied());

@@ -280,6 +280,9 @@ impl Options {
         let duties = Duties::of_all_nodes(job)?;
         let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server) || has_tests(values);
         let has_machines = has_machines || has_fault_commands(values) || duties.iter().any(|node| !node.steps.is_empty());
+        if has_machines && job.setup.network.has_tcp() {
+            return Err(invalid(COMMAND, "servers and machines have their own TCP, packet by packet; remove network.transport"));
+        }
         let operations = Operations::of_job(job)?;
         let (settings, folder) = (process_settings::settings().clone(), values.text(FOLDER));
         let is_portable = values.flag(PORTABLE) && !values.flag(REAL_TIME);

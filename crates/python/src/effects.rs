@@ -64,6 +64,7 @@ pub(crate) enum Effect {
 pub(crate) enum Outgoing {
     Send(NodeId, NodeMessage),
     Resend(NodeId, NodeMessage),
+    CancelSend(NodeId, NodeMessage),
     Broadcast(NodeMessage),
     Multicast(Vec<NodeId>, NodeMessage),
     Reply(OpId, Response),
@@ -163,6 +164,7 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (35, [id, Value::Bool(yes)]) => step(Step::Voted { transaction: id.as_number()?, yes: *yes }),
         (36, [id, Value::Bool(commit)]) => step(Step::Ended { transaction: id.as_number()?, commit: *commit }),
         (37, [position, message]) => step(Step::Delivered { position: position.as_number()?, message: message.as_number()? }),
+        (38, [to, kind, value]) => Effect::Out(Outgoing::CancelSend(node(to)?, message(kind, value)?)),
         _ => return None,
     })
 }
@@ -171,6 +173,7 @@ impl Effect {
     /// The words that follow "the handler".
     pub(crate) fn describe(&self) -> String {
         match self {
+            Effect::Out(Outgoing::CancelSend(to, message)) => format!("withdraws {message:?} for {to}"),
             Effect::Out(Outgoing::Send(to, message) | Outgoing::Resend(to, message)) => format!("sends {message:?} to {to}"),
             Effect::Out(Outgoing::Broadcast(message)) => format!("broadcasts {message:?}"),
             Effect::Out(Outgoing::Multicast(to, message)) => format!("sends {message:?} to {to:?}"),

@@ -72,6 +72,7 @@ fn send(ctx: &mut Ctx<'_>, outgoing: Outgoing) {
     match outgoing {
         Outgoing::Send(to, message) => ctx.send(to, message),
         Outgoing::Resend(to, message) => ctx.resend(to, message),
+        Outgoing::CancelSend(to, message) => ctx.cancel_send(to, message),
         Outgoing::Broadcast(message) => ctx.broadcast(message),
         Outgoing::Multicast(to, message) => ctx.multicast(to, message),
         Outgoing::Reply(operation, response) => ctx.reply(operation, response),

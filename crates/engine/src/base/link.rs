@@ -41,20 +41,29 @@ pub enum DropCause {
     Down,
     /// No path of links leads to the receiver.
     NoRoute,
-    /// The queue of a link or a network interface was full.
+    /// The queue of a link or a network interface, or the send buffer of a connection, was full.
     Queue,
     /// The receiver's inbox was full.
     Inbox,
     /// A checksum detected that the content had changed in transit.
     Corrupt,
+    /// The message's TCP connection was reset.
+    Reset,
+    /// The sender withdrew the message before it had begun.
+    Cancelled,
 }
 
 impl DropCause {
     /// All causes, in the order of [`crate::ledger::MessageCounts::dropped`].
-    pub const ALL: [DropCause; 7] = {
+    pub const ALL: [DropCause; 9] = {
         use DropCause::*;
-        [Partition, Loss, Down, NoRoute, Queue, Inbox, Corrupt]
+        [Partition, Loss, Down, NoRoute, Queue, Inbox, Corrupt, Reset, Cancelled]
     };
+
+    /// Whether the network has lost the message by chance or overload, and neither a stopped or cut-off node nor its sender has.
+    pub fn is_of_network(self) -> bool {
+        !matches!(self, DropCause::Partition | DropCause::Down | DropCause::Reset | DropCause::Cancelled)
+    }
 
     pub fn name(self) -> &'static str {
         match self {
@@ -65,6 +74,8 @@ impl DropCause {
             DropCause::Queue => "queue",
             DropCause::Inbox => "inbox",
             DropCause::Corrupt => "corrupt",
+            DropCause::Reset => "reset",
+            DropCause::Cancelled => "cancelled",
         }
     }
 }

@@ -85,6 +85,10 @@ impl LinkRules {
         self.loss.is_always()
     }
 
+    pub(crate) fn may_lose(&self) -> bool {
+        !self.loss.is_never() || self.bursts.is_some() || self.corruption.is_some()
+    }
+
     pub(crate) fn has_bursts(&self) -> bool {
         self.bursts.is_some()
     }

@@ -24,4 +24,5 @@ pub mod stored;
 pub mod storm_limits;
 pub mod timetable;
 pub mod topology;
+pub mod transport;
 pub mod workload;

@@ -70,6 +70,8 @@ pub struct Settings {
     pub nemesis: Option<ReactiveNemesis>,
     /// Delays that links between replicas add to their latency, by the name of a kind of message.
     pub delays_by_kind: BTreeMap<&'static str, RandomDuration>,
+    /// The kinds of message that go before others in a TCP connection, the most urgent first.
+    pub priorities: Vec<&'static str>,
     /// If set, the run keeps [`crate::outcome::Outcome::samples`].
     pub monitoring: Option<Monitoring>,
     /// The moments at which the run changes its randomness, in strictly ascending order.

@@ -14,6 +14,7 @@ use crate::config::link_tables::LinkTables;
 use crate::config::script::Script;
 pub use crate::config::settings::Settings;
 use crate::config::topology::Topology;
+use crate::config::transport::Transport;
 pub use crate::config::workload::{PlannedOperation, Population, Workload};
 use std::sync::Arc;
 
@@ -137,6 +138,8 @@ pub enum TieBreak {
 pub struct Network {
     pub topology: Topology,
     pub routing: Routing,
+    /// How long routes take to avoid a crashed relay or a cut link, and to return afterwards. They never do if `None`.
+    pub reroute_after: Option<Nanos>,
     /// The link definitions, at least one. The first applies wherever [`Sites`] does not select another.
     pub links: Vec<Link>,
     /// The names of the link classes, 1 to [`LINK_CLASSES_MAX`] of them. Traffic between replicas is counted by class.
@@ -174,6 +177,7 @@ impl Network {
         Network {
             topology: Topology::Mesh,
             routing: Routing::FewestHops,
+            reroute_after: None,
             links: vec![link],
             classes: vec!["plain".to_string()],
             sites: Sites::default(),
@@ -185,6 +189,10 @@ impl Network {
             loses_packets: false,
             link_tables: LinkTables::default(),
         }
+    }
+
+    pub fn has_tcp(&self) -> bool {
+        self.links.iter().any(|link| link.transport.is_tcp())
     }
 }
 
@@ -213,10 +221,12 @@ pub struct Link {
     pub duplication: Probability,
     /// Extra delays that let other messages overtake.
     pub reordering: Option<Reordering>,
-    /// How messages are split into packets. If `None`, messages have no packet overhead.
+    /// How messages are split into packets. If `None`, datagrams have no packet overhead, and TCP uses [`Packets::ETHERNET`].
     pub packets: Option<Packets>,
     /// If `None`, the bandwidth is unlimited.
     pub bandwidth: Option<Bandwidth>,
+    /// With TCP, loss, bursts and corruption apply to each segment, and nothing is duplicated.
+    pub transport: Transport,
 }
 
 impl Link {
@@ -232,6 +242,7 @@ impl Link {
             reordering: None,
             packets: None,
             bandwidth: None,
+            transport: Transport::Datagram,
         }
     }
 }

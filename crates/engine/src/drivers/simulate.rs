@@ -13,6 +13,7 @@ use crate::base::timers::{Slots, TimerSlot};
 use crate::base::wire::Wire;
 use crate::config::fault::absent_at_start;
 use crate::config::setup::{Setup, StopCondition, Workload};
+use crate::devices::network::tcp::ConnectionEvent;
 use crate::measure::ledger::{Ledger, Observer};
 use crate::measure::outcome::{CutShort, Digest, NodeTotals, Outcome, RunError, StopReason};
 use crate::measure::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
@@ -21,7 +22,7 @@ use crate::protocol::actor::Actor;
 use crate::record::event_log::EventLog;
 use crate::record::trace::{OperationTexts, Recorder, Trace, TraceSelection};
 use crate::world::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
-use crate::world::{Admission, Envelope, NodeStatus, TimelineEvent, World};
+use crate::world::{Admission, Arrival, Envelope, NodeStatus, TimelineEvent, World};
 
 /// Simulates protocol `A` under `setup` until the run ends.
 ///
@@ -94,6 +95,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
             world.schedule.prefetch_from(&world.nodes);
         }
+        world.keep_bills_of_connections();
         world.start_sampling();
         world.start_gathering();
         world.start_connectivity();
@@ -150,13 +152,13 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             if popped < until_check {
                 continue;
             }
-            if storm_detector.wants_census(self.world.schedule.len()) {
+            if storm_detector.wants_census(self.pending()) {
                 self.look_for_storm(&mut storm_detector);
             }
             timer_detector.check_pace(self.progress(popped_count));
             // Unlike a livelock, a storm names its timer.
             if popped_count.is_multiple_of(EVENTS_PER_LIVELOCK_CHECK) && !timer_detector.has_chain() {
-                let system_size = self.world.nodes.len() + self.world.schedule.len();
+                let system_size = self.world.nodes.len() + self.pending();
                 if let Err(livelock) = livelock_detector.check(self.world.now, system_size) {
                     self.world.fail(livelock);
                 }
@@ -168,10 +170,17 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     #[cold]
     fn look_for_storm(&mut self, detector: &mut StormDetector) {
         let world = &self.world;
-        let mut census = Census::new(world.now, world.schedule.len());
-        world.schedule.visit_messages(&|number| world.relayed_message(number), &mut |message, chain| {
-            census.add(message.kind(), chain.depth(), &|| message.wire_digest());
-        });
+        let mut census = Census::new(world.now, self.pending());
+        let mut count = |message: &A::Message, chain: Chain| census.add(message.kind(), chain.depth(), &|| message.wire_digest());
+        world.schedule.visit_messages(&|number| world.relayed_message(number), &mut count);
+        for Arrival { event, chain, .. } in world.parcels() {
+            let message = match event {
+                DueEvent::Message(_, message) => Some(message),
+                DueEvent::Event(Event::HopArrival(number)) => world.relayed_message(*number),
+                DueEvent::Event(_) => None,
+            };
+            message.into_iter().for_each(|message| count(message, *chain));
+        }
         if let Some(storm) = detector.judge(census, &|kind| A::message_kinds(&world.options)[kind].name) {
             self.stop_at_storm(CutShort::Storm(storm));
         }
@@ -274,6 +283,21 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         match self.world.schedule.unpack(tag, payload) {
             DueEvent::Message(..) if is_cancelled => {}
             DueEvent::Event(event) if is_cancelled => self.world.discard_arrival(event),
+            DueEvent::Event(Event::Connection(event)) => self.process_connection_event(event),
+            event => self.dispatch(Arrival { key, to, chain, event }),
+        }
+    }
+
+    #[inline(never)]
+    fn process_connection_event(&mut self, event: ConnectionEvent) {
+        if let Some(arrival) = self.world.handle_connection_event(event) {
+            self.dispatch(arrival);
+        }
+    }
+
+    #[inline(always)]
+    fn dispatch(&mut self, Arrival { key, to, chain, event }: Arrival<A::Message>) {
+        match event {
             DueEvent::Message(class, message) => {
                 let from = NodeId(self.world.ranks.id(key.rank()));
                 self.record_step(|| StepKind::Arrive { from, to, sequence: key.sequence() });
@@ -379,9 +403,9 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.world.events
     }
 
-    /// The number of events in the queue.
+    /// The number of events in the queue, and of messages in TCP connections.
     pub fn pending(&self) -> usize {
-        self.world.schedule.len()
+        self.world.schedule.len() + self.world.parcel_count()
     }
 
     /// The memory allocated for nodes and pending events, in bytes.
@@ -434,6 +458,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let lags = world.convergence.lags();
         let samples = world.finish_sampling(end.min(Time(world.run.duration)));
         let headlines = world.finish_headlines(end_of_run, end == Time::NEVER);
+        world.observer.transport = world.transport_counts();
         let digest = self.digest();
         let mut world = self.world;
         // The remaining events will not happen. Free their memory.

@@ -9,6 +9,7 @@ use crate::base::message::{MessageKind, MessagePurpose};
 use crate::base::queue::Key;
 use crate::base::random::mix;
 use crate::base::time::Nanos;
+use crate::config::transport::TransportCounts;
 pub use crate::measure::rivals::ContestedAnswer;
 use std::iter::Sum;
 
@@ -152,6 +153,8 @@ pub struct Ledger {
     pub depth_max: u16,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
+    /// `None` unless a link has TCP. The other counts have each message once, however often its segments were sent.
+    pub transport: Option<TransportCounts>,
 }
 
 impl Ledger {
@@ -263,6 +266,7 @@ impl Observer for Ledger {
             forced_writes: 0,
             depth_max: 0,
             relayed: 0,
+            transport: None,
         }
     }
 

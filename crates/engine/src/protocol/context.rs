@@ -84,6 +84,8 @@ pub enum Effect<A: Actor> {
     HandOver(NodeId),
     /// See [`Context::report_maintenance`].
     Maintenance,
+    /// See [`Context::cancel_send`].
+    CancelSend(NodeId, A::Message),
 }
 
 /// A handler's interface to the simulator: provides its inputs and collects its effects.
@@ -436,6 +438,12 @@ impl<'a, A: Actor> Context<'a, A> {
     #[inline]
     pub fn send(&mut self, to: NodeId, message: A::Message) {
         self.push(Effect::Send(to, message));
+    }
+
+    /// Withdraws a message for `to` that equals this one, if it still waits in a TCP connection and none of its bytes has been
+    /// sent. Otherwise nothing happens, so the message may arrive anyway. The ledger counts it as sent, and dropped as `cancelled`.
+    pub fn cancel_send(&mut self, to: NodeId, message: A::Message) {
+        self.push(Effect::CancelSend(to, message));
     }
 
     /// Sends a message to the given replicas, skipping this node. In a mesh, each recipient gets a separate message; otherwise

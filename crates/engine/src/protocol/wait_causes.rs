@@ -10,6 +10,12 @@ pub enum Delay {
     /// The sender's processor has other work.
     SendQueue,
     Sending,
+    /// A TCP connection is being opened.
+    Handshake,
+    /// A TCP connection waits for acknowledgements, because its window is full.
+    Window,
+    /// A TCP connection has lost segments, and has yet to send them again.
+    Repair,
     LinkQueue,
     Transmission,
     Flight,

@@ -160,6 +160,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, chain.extended(), &message),
+            Effect::CancelSend(to, message) => self.cancel_send(id, to, &message),
             Effect::StandAside => self.record_standing_aside(id),
             Effect::HandOver(successor) => self.record_hand_over(id, successor),
             Effect::BeginRepeats => self.retries.nest(1),

@@ -5,6 +5,7 @@
 //! that replica and the home. `chain` has the messages that led to an event.
 
 use super::byzantine::DelayedSend;
+use super::connections::{Outgoing, StreamedMessage};
 use super::operations::ClientReply;
 use super::stream::{Content, Sent, WorldEvent};
 use super::twins::Side;
@@ -12,19 +13,19 @@ use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
 use crate::base::chain::Chain;
 use crate::base::id::{NodeId, OpId};
-use crate::base::link::{DropCause, Endpoints, LinkClass, Transit};
+use crate::base::link::{DropCause, LinkClass, Transit};
 use crate::base::operation_status::OperationStatus;
 use crate::base::queue::Key;
 use crate::base::time::Nanos;
 use crate::base::wire::Wire;
-use crate::config::partitions::Partitions;
 use crate::devices::network::Burst;
+use crate::devices::network::tcp::Path;
 use crate::measure::ledger::Observer;
 use crate::measure::outcome::RunError;
 use crate::protocol::actor::Actor;
 use crate::protocol::reply::ReplyBody;
 use crate::record::trace::{MessageHeader, MessageKey};
-use crate::world::schedule::{Event, Schedule};
+use crate::world::schedule::{DueEvent, Event, Schedule};
 
 /// A client. Like a node, it has its own counters for random draws and sequence numbers.
 #[derive(Clone, Debug)]
@@ -49,28 +50,6 @@ impl Client {
 
     pub(super) fn new(rank: u32, population: u32, home: NodeId) -> Client {
         Client { next_sequence: 0, network_draws: 0, rank, home, population, operations_started: 0, preferred_replica: home }
-    }
-}
-
-/// The route of a message between a client and a replica.
-#[derive(Clone, Copy, Debug)]
-struct ClientPath {
-    client: u32,
-    /// The node ids of the sender and the receiver.
-    endpoints: Endpoints,
-    /// The client's home replica and the other replica, if the message also crosses the link between them.
-    site_link: Option<Endpoints>,
-}
-
-impl ClientPath {
-    fn reversed(self) -> ClientPath {
-        let swap = |(from, to)| (to, from);
-        ClientPath { endpoints: swap(self.endpoints), site_link: self.site_link.map(swap), ..self }
-    }
-
-    /// The first leg of the path that a partition currently blocks. A client is always on the same side as its home replica.
-    fn blocked_leg(&self, partitions: &Partitions) -> Option<Endpoints> {
-        [Some(self.endpoints), self.site_link].into_iter().flatten().find(|(from, to)| partitions.blocks(*from, *to))
     }
 }
 
@@ -117,44 +96,65 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// The path of requests from a client to a replica; `None` if requests arrive immediately.
-    fn path(&self, client: u32, replica: NodeId) -> Option<ClientPath> {
+    fn path(&self, client: u32, replica: NodeId) -> Option<Path> {
         let home = self.clients[client as usize].home;
         let site_link = (self.run.network.clients_at_sites && home != replica).then_some((home, replica));
         let endpoints = (self.client_node(client), replica);
         let has_latency = site_link.is_some() || self.run.network.client_latency.is_some();
-        has_latency.then_some(ClientPath { client, endpoints, site_link })
+        has_latency.then_some(Path { endpoints, link: site_link, client: Some(endpoints.0) })
     }
 
-    fn path_for_operation(&self, operation: OpId, replica: NodeId) -> Option<ClientPath> {
+    fn path_for_operation(&self, operation: OpId, replica: NodeId) -> Option<Path> {
         self.path(self.operations.outcomes[operation.index()].client, replica)
     }
 
     /// The size of a request or reply on this path, including packet headers.
-    fn wire_bytes(&self, path: &ClientPath, bytes: u64) -> u64 {
-        path.site_link.map_or(bytes, |(from, to)| self.links.wire_bytes(from, to, bytes))
+    fn wire_bytes(&self, path: &Path, bytes: u64) -> u64 {
+        path.link.map_or(bytes, |(from, to)| self.links.wire_bytes(from, to, bytes))
     }
 
     /// The delay of the next request or reply, or the cause of its loss. The run's script may override the random draw.
-    fn client_delay(&mut self, path: &ClientPath, bytes: u64) -> (Result<Nanos, DropCause>, Departure) {
-        let unqueued = self.links.unqueued_burst(self.now, path.site_link, bytes);
+    fn client_delay(&mut self, path: &Path, bytes: u64) -> (Result<Nanos, DropCause>, Departure) {
+        let unqueued = self.links.unqueued_burst(self.now, path, bytes);
         let drawn = self.draw_client_delay(path, unqueued);
         let burst = drawn.map_or(unqueued, |(_, burst)| burst);
         // The connection keeps its order if the link that it crosses does, or else if the default link does.
-        let class = path.site_link.map_or(LinkClass::FIRST, |(from, to)| self.links.class(from, to));
+        let class = path.link.map_or(LinkClass::FIRST, |(from, to)| self.links.class(from, to));
         let fate = self.resolve_fate(path.endpoints, drawn.map(|(delay, _)| Transit::after(delay)));
         let (fate, departure) = self.depart(path.endpoints, class, fate, burst);
         (fate.map(|transit| transit.delay), departure)
     }
 
-    /// Draws the delay or the loss from the client's random stream. Also returns the packets as they leave the queues.
-    fn draw_client_delay(&mut self, path: &ClientPath, unqueued: Burst) -> Result<(Nanos, Burst), DropCause> {
-        let id = self.client_node(path.client);
-        let client = &mut self.clients[path.client as usize];
+    /// The random number of the next request or reply of the client with this node id.
+    fn take_client_draw(&mut self, id: NodeId) -> u64 {
+        let index = id.0 - self.run.nodes;
+        let client = &mut self.clients[index as usize];
         let draw = match self.populations.get(client.population as usize) {
             None => self.stream_keys.network.draw(id.0, client.network_draws),
-            Some(state) => state.generator.network_key.draw(path.client - state.first_client, client.network_draws),
+            Some(state) => state.generator.network_key.draw(index - state.first_client, client.network_draws),
         };
         client.network_draws = client.network_draws.wrapping_add(1);
+        draw
+    }
+
+    /// Reports a request or reply of `bytes` without headers as sent over TCP.
+    fn start_streaming_for_client(
+        &mut self,
+        path: Path,
+        key: Key,
+        header: MessageHeader,
+        bytes: u64,
+        content: Content<'_, A>,
+    ) -> Outgoing {
+        let draw = self.take_client_draw(path.client.expect("the path is that of a client"));
+        let (class, fate) = (LinkClass::CLIENT, Ok(Transit::after(0)));
+        self.report_streamed(path, StreamedMessage { key, header, class, bytes, draw, fate, content })
+    }
+
+    /// Draws the delay or the loss from the client's random stream. Also returns the packets as they leave the queues.
+    fn draw_client_delay(&mut self, path: &Path, unqueued: Burst) -> Result<(Nanos, Burst), DropCause> {
+        let id = path.client.expect("the path is that of a client");
+        let draw = self.take_client_draw(id);
         if path.blocked_leg(&self.partitions).is_some() {
             return Err(DropCause::Partition);
         }
@@ -163,13 +163,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return Ok((0, unqueued));
         }
         let home_delay = self.links.client_delay(id, draw).ok_or(DropCause::Loss)?;
-        let Some(link) = path.site_link else { return Ok((home_delay, unqueued)) };
+        let Some(link) = path.link else { return Ok((home_delay, unqueued)) };
         let (delay, burst) = self.links.transmit_for_client(self.now, path.endpoints, link, unqueued.bytes, draw)?;
         Ok((delay.saturating_add(home_delay), burst))
     }
 
     /// Attributes a message that a partition has blocked on this path to that fault.
-    fn blame_partition_on(&mut self, path: &ClientPath, cause: DropCause) {
+    fn blame_partition_on(&mut self, path: &Path, cause: DropCause) {
         if let Some((from, to)) = path.blocked_leg(&self.partitions).filter(|_| cause == DropCause::Partition) {
             self.blame_partition(from, to);
         }
@@ -189,7 +189,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.emit(handed_over(header, content));
             return self.handle_event(to, chain, Event::RequestArrival(operation, message_number));
         };
-        let bytes = self.wire_bytes(&path, self.links.wire_len(&self.operations.request(operation, message_number)));
+        let bytes = self.links.wire_len(&self.operations.request(operation, message_number));
+        if self.has_tcp_on(&path) {
+            let Some(key) = self.next_client_key(client, 0) else { return };
+            let outgoing = self.start_streaming_for_client(path, key, header, bytes, content);
+            return self.stream(outgoing, chain.extended(), DueEvent::Event(Event::RequestArrival(operation, message_number)));
+        }
+        let bytes = self.wire_bytes(&path, bytes);
         let (delay, departure) = self.client_delay(&path, bytes);
         self.emit(WorldEvent::Sent(Sent { header, class: Some(LinkClass::CLIENT), bytes, delay, is_queued: false, content }));
         match delay {
@@ -204,8 +210,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Returns the key under which to schedule a message whose last packet crosses the path by `arrival`.
-    fn track_inbound_on(&mut self, path: &ClientPath, departure: Departure, arrival: Key, header: MessageHeader, bytes: u64) -> Key {
-        match self.first_inbound_queue(path.site_link, header.to) {
+    fn track_inbound_on(&mut self, path: &Path, departure: Departure, arrival: Key, header: MessageHeader, bytes: u64) -> Key {
+        match self.first_inbound_queue(path.link, header.to) {
             Some(queue) => self.track_inbound(arrival, queue, departure, self.sending(header, LinkClass::CLIENT, bytes)),
             None => arrival,
         }
@@ -223,7 +229,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         MessageHeader { message, from: reply.from, to, kind: self.response_kind() as u16 }
     }
 
-    fn drop_request(&mut self, path: &ClientPath, message_number: u32, cause: DropCause) {
+    fn drop_request(&mut self, path: &Path, message_number: u32, cause: DropCause) {
         self.operations.follow_up_requests.remove(&message_number);
         self.blame_partition_on(path, cause);
     }
@@ -343,7 +349,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Sends a reply over the client's connection. Without latency, the client handles the reply immediately.
     pub(super) fn send_reply(&mut self, reply: ClientReply<A>, chain: Chain) {
-        let Some(path) = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed) else {
+        let Some(path) = self.path_for_operation(reply.operation, reply.from).map(Path::reversed) else {
             let header = self.reply_header(MessageKey::ImmediateResponse(reply.operation), &reply);
             self.emit(handed_over(header, Content::Response(reply.operation, &reply.body)));
             self.emit(WorldEvent::ResponseDelivered { header, class: None });
@@ -354,11 +360,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let rank = node.rank;
         let message_number = self.operations.take_message_number();
-        let bytes = self.wire_bytes(&path, self.links.wire_len(&reply.body));
-        let (delay, departure) = self.client_delay(&path, bytes);
+        let bytes = self.links.wire_len(&reply.body);
         let kind = self.response_kind();
         let header = self.reply_header(MessageKey::Response(message_number), &reply);
         let content = Content::Response(reply.operation, &reply.body);
+        if self.has_tcp_on(&path) {
+            let outgoing = self.start_streaming_for_client(path, Key::new(self.now.0, rank, sequence), header, bytes, content);
+            self.operations.replies_in_flight.insert(message_number, reply);
+            return self.stream(outgoing, chain.extended(), DueEvent::Event(Event::ReplyArrival(message_number)));
+        }
+        let bytes = self.wire_bytes(&path, bytes);
+        let (delay, departure) = self.client_delay(&path, bytes);
         self.emit(WorldEvent::Sent(Sent { header, class: Some(LinkClass::CLIENT), bytes, delay, is_queued: false, content }));
         match delay {
             Err(cause) => self.blame_partition_on(&path, cause),
@@ -376,7 +388,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     pub(super) fn receive_reply(&mut self, message_number: u32, chain: Chain) {
         let reply = self.operations.replies_in_flight.remove(&message_number).expect("a reply arrives only once");
-        let path = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed);
+        let path = self.path_for_operation(reply.operation, reply.from).map(Path::reversed);
         let (header, class) = (self.reply_header(MessageKey::Response(message_number), &reply), Some(LinkClass::CLIENT));
         if let Some(path) = path.filter(|path| path.blocked_leg(&self.partitions).is_some()) {
             self.emit(WorldEvent::Dropped { header, class, cause: DropCause::Partition, arrival: None });

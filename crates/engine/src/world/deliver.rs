@@ -214,6 +214,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 return;
             }
             Event::Timer(_) | Event::RequestArrival(..) | Event::DelayedSend(_) => {}
+            Event::Connection(_) => unreachable!("the simulator passes these to the connections"),
         }
         match self.nodes[to.index()].status {
             NodeStatus::Up => self.handle_replica_event(to, chain, event),

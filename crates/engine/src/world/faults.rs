@@ -58,6 +58,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             TimelineEvent::InvokeOperation(operation) => self.invoke(operation),
             TimelineEvent::HostRestart(node, incarnation) => self.restart_overflowed_host(node, incarnation),
             TimelineEvent::NetworkChange(index) => self.links.apply_change(self.now, &self.run.network.changes[index].change),
+            TimelineEvent::Reroute => self.reroute(),
             TimelineEvent::Fault(index) => self.apply_fault_at(index, None),
             TimelineEvent::TriggeredFault(index, triggered_by) => self.apply_fault_at(index, Some(triggered_by)),
         }
@@ -154,10 +155,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 if let Err(classes) = self.partitions.add(*number, partition.clone(), index) {
                     self.fail(RunError::PartitionClasses { at: self.now, classes });
                 }
+                self.plan_rerouting();
                 FaultEffect::Nodes(NodeSet::from_ranges(partition.sets().into_iter().flat_map(NodeSet::ranges).copied()))
             }
             Fault::Heal(number) => {
                 let ended = self.partitions.remove(*number, self.activations_ended_by(index));
+                self.plan_rerouting();
                 FaultEffect::EndedCount(u64::from(ended))
             }
             Fault::Crash(nodes, tail) => self.apply_to_each(nodes, |world, node| world.crash_with_tail(node, *tail, Some(index))),
@@ -257,6 +260,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         self.emit(WorldEvent::Status(id, change));
         self.update_leader_status(id);
+        if matches!(change, StatusChange::Crash | StatusChange::Restart) {
+            self.plan_rerouting();
+        }
         self.record_feature(id, change.mark());
     }
 
@@ -296,6 +302,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.drop_deferred(id);
         self.crash_host(id);
         self.drop_unsent(id, fault_index);
+        self.crash_connections(id, fault_index);
         self.convergence.crash(self.now, id);
         self.reset_connections(id);
         true
@@ -307,6 +314,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return false;
         }
         self.set_status(id, StatusChange::Restart);
+        self.accept_connections(id);
         let (damage, is_new) = self.read_disk(id);
         let record_count = self.lend_records(id, |world, records| {
             let kept = world.withhold_freed(id, records);

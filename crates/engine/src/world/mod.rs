@@ -11,6 +11,7 @@ mod branches;
 mod byzantine;
 mod clients;
 mod clocks;
+mod connections;
 mod costs;
 mod deliver;
 mod disks;
@@ -22,6 +23,7 @@ mod leadership;
 mod operations;
 mod populations;
 mod relay;
+mod rerouting;
 mod resets;
 mod retries;
 mod sampling;
@@ -58,7 +60,7 @@ use crate::config::script::{ActiveScript, NodeDraw};
 use crate::config::setup::{Setup, TieBreak};
 use crate::config::workload::{RequestFactory, Workload};
 use crate::devices::clock::Clock;
-use crate::devices::network::Links;
+use crate::devices::network::{Links, RoutingView};
 use crate::measure::convergence::Convergence;
 use crate::measure::events::Gatherer;
 use crate::measure::headlines::HeadlineMeter;
@@ -80,6 +82,8 @@ use actions::report_durable;
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
 use clocks::{ClockBounds, JumpGenerator};
+pub(crate) use connections::Arrival;
+use connections::TcpState;
 use disks::DiskStates;
 pub(crate) use hosts::Envelope;
 use hosts::HostStates;
@@ -175,11 +179,15 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) clock_reads: u32,
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) links: Links,
+    /// The faults as they were at some recent instants, of which routing has yet to learn.
+    routing_views: VecDeque<(Time, RoutingView)>,
     unsent: UnsentMessages,
     /// One entry for each named step.
     pub(crate) named_steps: StepProgress,
     /// By [`Key::identity`]. Never iterated.
     inbound: HashMap<(u32, u32), inbound::InboundMessage>,
+    /// `None` unless a link has TCP.
+    tcp: Option<Box<TcpState<A::Message>>>,
     pub(crate) retries: RetryTracker,
     /// Relayed messages in flight, by hop number.
     hops_in_flight: HashMap<u64, RelayedMessage<A::Message>>,
@@ -365,8 +373,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_reads: 0,
             clock_bounds: ClockBounds::new(run),
             links,
+            routing_views: VecDeque::new(),
             unsent: UnsentMessages::default(),
             inbound: HashMap::default(),
+            tcp: TcpState::new(run, A::message_kinds(options)),
             named_steps: StepProgress::new(&run.settings.steps),
             retries: RetryTracker::new(A::message_kinds(options)),
             hops_in_flight: HashMap::default(),
@@ -407,6 +417,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for node in absent.iter() {
             self.nodes[node.index()].status = NodeStatus::Down;
             self.convergence.crash(self.now, node);
+            self.crash_connections(node, None);
+        }
+        if self.run.network.reroute_after.is_some() {
+            self.links.reroute(self.routing_view());
         }
         for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));

@@ -1,8 +1,8 @@
 //! Relays messages between replicas that are not neighbours. Each hop counts as a message. A multicast or broadcast follows the
 //! sender's shortest-path tree and crosses each link once. `chain` has the messages that led to a hop.
 //!
-//! The network relays messages without involving the actor, and without processing delay. Routing ignores crashes, so a message
-//! is lost at a relay that is down. A unicast is routed again at each hop. A multicast keeps the tree from the time of sending:
+//! The network relays messages without involving the actor, and without processing delay. Until routing
+//! [notices](super::rerouting) a crash, a message is lost at a relay that is down. A unicast is routed again at each hop. A multicast keeps the tree from the time of sending:
 //! if a link of that tree has disappeared, the message counts as lost for every recipient below the link.
 //!
 //! A fault between the sender and a recipient acts on the last hop ([`Route`]). If other recipients of a multicast lie beyond that
@@ -25,7 +25,7 @@ use crate::devices::network::NextHop;
 use crate::measure::ledger::Observer;
 use crate::protocol::actor::Actor;
 use crate::record::trace::MessageHeader;
-use crate::world::schedule::{Event, Schedule};
+use crate::world::schedule::{DueEvent, Event, Schedule};
 use std::sync::Arc;
 
 /// A relayed message in flight on one hop of its path.
@@ -93,7 +93,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, chain, message) };
         let chain = self.classify_message(message.kind(), (from, from), chain);
         for to in everyone.filter(|to| *to != from && tree.parent(*to).is_none()) {
-            self.record_missing_route(from, to, chain, message);
+            self.send_outside_tree(from, to, chain, message);
         }
         let recipient_count = self.run.nodes - 1;
         self.forward(from, Route::new(from), Recipients::All(tree), chain, message.clone());
@@ -111,10 +111,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (reachable, unreachable_recipients): (Vec<NodeId>, Vec<NodeId>) =
             to.drain(..).partition(|to| tree.parent(*to).is_some());
         for to in unreachable_recipients {
-            self.record_missing_route(from, to, chain, message);
+            self.send_outside_tree(from, to, chain, message);
         }
         self.forward(from, Route::new(from), Recipients::Subset(reachable, tree), chain, message.clone());
         self.notify_sends(from, message.kind(), recipient_count);
+    }
+
+    /// Serves a recipient that a multicast's tree lacks. A tree of detours lacks those to which only the usual route leads.
+    fn send_outside_tree(&mut self, from: NodeId, to: NodeId, chain: Chain, message: &A::Message) {
+        if self.links.has_detours() {
+            return self.send_relayed(from, to, chain, message.clone());
+        }
+        self.record_missing_route(from, to, chain, message);
     }
 
     /// Notifies the fault triggers of one send per recipient. Stops if a triggered fault crashes the sender.
@@ -212,7 +220,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.partitions.blocks(relay, recipient) {
             return false;
         }
-        self.partitions.blocks(route.origin, recipient)
+        self.is_cut_from_origin(route, recipient)
             || self.links.degrades_by_ends(route, last_link)
             || any_step_names_ends(&self.run.settings.steps, self.now, kind, route, last_link)
     }
@@ -234,9 +242,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let number = self.next_hop_number;
         self.next_hop_number += 2;
         let chain = self.classify_work(chain, Some(message.kind()));
-        let Some((arrival, message)) = self.send_over_link(relay, next, delivers.then_some(&route), chain, message) else {
-            return;
-        };
+        let last_hop = delivers.then_some(&route);
+        if self.sends_over_tcp(relay, next, last_hop) {
+            let Some(outgoing) = self.start_streaming(relay, next, last_hop, chain, &message) else { return };
+            let (class, key) = (self.links.class(relay, next), outgoing.key);
+            self.hops_in_flight.insert(number, RelayedMessage { message, route, to, delivers, from: relay, class, key });
+            return self.stream(outgoing, chain, DueEvent::Event(Event::HopArrival(number)));
+        }
+        let Some((arrival, message)) = self.send_over_link(relay, next, last_hop, chain, message) else { return };
         let hop = RelayedMessage { message, route, to, delivers, from: relay, class: arrival.class, key: arrival.key };
         if let Some(key) = arrival.copy_key {
             self.hops_in_flight.insert(number | 1, RelayedMessage { key, ..hop.clone() });
@@ -244,6 +257,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         self.hops_in_flight.insert(number, hop);
         self.schedule.push_event(arrival.key, next, chain, Event::HopArrival(number));
+    }
+
+    /// Gives a hop the key under which its connection delivers it.
+    pub(super) fn time_hop(&mut self, number: u64, key: Key) {
+        self.hops_in_flight.get_mut(&number).expect("a hop arrives only once").key = key;
+    }
+
+    /// Whether a partition between the ends of a route keeps its message from `recipient`. One between neighbours only cuts their
+    /// link, if routes can avoid that.
+    #[inline]
+    pub(super) fn is_cut_from_origin(&self, route: &Route, recipient: NodeId) -> bool {
+        let can_avoid_link = || self.run.network.reroute_after.is_some() && self.links.are_neighbours(route.origin, recipient);
+        self.partitions.blocks(route.origin, recipient) && !can_avoid_link()
     }
 
     pub(crate) fn relayed_message(&self, number: u64) -> Option<&A::Message> {
@@ -258,7 +284,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let hop = if S::TIMED { hops.remove(&number) } else { hops.get(&(number & !1)).cloned() };
         let mut hop = hop.expect("a hop arrives only once");
         let origin = hop.route.origin;
-        let is_cut_from_origin = hop.delivers && self.partitions.blocks(origin, relay);
+        let is_cut_from_origin = hop.delivers && self.is_cut_from_origin(&hop.route, relay);
         if self.nodes[relay.index()].status == NodeStatus::Down {
             self.drop_hop(relay, &hop);
             if hop.delivers && !is_cut_from_origin && !self.partitions.blocks(hop.from, relay) {
@@ -316,7 +342,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Recipients::Subset(recipients, _) => recipients.iter().any(is_up),
             Recipients::All(tree) => tree.children(relay).iter().any(is_up),
         };
-        if S::TIMED && misses_running_node && !is_up(&relay) {
+        // Routes that heal make the loss a passing one.
+        if S::TIMED && misses_running_node && !is_up(&relay) && self.run.network.reroute_after.is_none() {
             self.fault_log.add_relay_loss(self.now, relay, self.nodes[relay.index()].incarnation);
         }
     }

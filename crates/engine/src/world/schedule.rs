@@ -8,6 +8,7 @@ use crate::base::collections::ChunkMap;
 use crate::base::id::{NodeId, OpId};
 use crate::base::link::LinkClass;
 use crate::base::queue::{Entry, Key, Payload, Store, Tag, Wheel};
+use crate::devices::network::tcp::ConnectionEvent;
 use crate::world::Envelope;
 
 pub(crate) trait Schedule<M> {
@@ -23,6 +24,13 @@ pub(crate) trait Schedule<M> {
         self.push_message(key, to, chain, LinkClass::FIRST, message);
     }
     fn push_event(&mut self, key: Key, to: NodeId, chain: Chain, event: Event);
+    /// Adds a message or an event.
+    fn push(&mut self, key: Key, to: NodeId, chain: Chain, event: DueEvent<M>) {
+        match event {
+            DueEvent::Message(class, message) => self.push_message(key, to, chain, class, message),
+            DueEvent::Event(event) => self.push_event(key, to, chain, event),
+        }
+    }
     /// Adds an [`Event::Timer`], which starts a new causal chain.
     fn push_timer(&mut self, key: Key, node: NodeId, timer: u8) {
         self.push_event(key, node, Chain::EMPTY, Event::Timer(timer));
@@ -57,6 +65,8 @@ pub(crate) enum Event {
     ClockJump,
     /// A node sends the message with this number, which it delayed because it is byzantine or busy with signatures.
     DelayedSend(u64),
+    /// A TCP connection may have to act. Only a simulation has these events.
+    Connection(ConnectionEvent),
 }
 
 /// The classes of events, as stored in the tags of queue entries. Each uses the tag's other fields in its own way:
@@ -83,6 +93,7 @@ pub(crate) struct TimedSchedule<M> {
 }
 
 /// A decoded queue entry.
+#[derive(Clone)]
 pub(crate) enum DueEvent<M> {
     Message(LinkClass, M),
     Event(Event),
@@ -130,6 +141,11 @@ impl<M> Schedule<M> for TimedSchedule<M> {
             Event::ServiceDone(number) => (OTHER_CLASS, 4, u64::from(number)),
             Event::ClockJump => (OTHER_CLASS, 5, 0),
             Event::DelayedSend(number) => (OTHER_CLASS, 6, number),
+            Event::Connection(ConnectionEvent::Wake(id)) => (OTHER_CLASS, 10, u64::from(id)),
+            Event::Connection(ConnectionEvent::FlightQueues(index)) => (OTHER_CLASS, 11, u64::from(index)),
+            Event::Connection(ConnectionEvent::Delivery(id, parcel)) => {
+                (OTHER_CLASS, 12, u64::from(parcel) << 32 | u64::from(id))
+            }
         };
         let payload = self.event_data.put(data);
         self.wheel.push(Entry { key, destination: to.0, tag: Tag::with_low_fields(class, subtype, chain.to_bits()), payload });
@@ -209,6 +225,9 @@ impl<M> TimedSchedule<M> {
             (_, 5) => Event::ClockJump,
             (_, 6) => Event::DelayedSend(data),
             (_, 7) => Event::WaitOver(OpId(data as u32), (data >> 32) as u32),
+            (_, 10) => Event::Connection(ConnectionEvent::Wake(data as u32)),
+            (_, 11) => Event::Connection(ConnectionEvent::FlightQueues(data as u32)),
+            (_, 12) => Event::Connection(ConnectionEvent::Delivery(data as u32, (data >> 32) as u32)),
             _ => Event::NextOperation,
         })
     }

@@ -1,12 +1,13 @@
 //! Sends messages over links that may lose, delay or duplicate them. Messages to nodes that are not neighbours are forwarded by
 //! [`super::relay`]. The *byzantine filter* ([`super::byzantine`]) alters the messages of byzantine senders.
 
-use super::World;
 use super::byzantine::DelayedSend;
+use super::connections::{Outgoing, StreamedMessage};
 use super::stream::{Content, Sent, WorldEvent};
 use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
+use super::{NodeStatus, World};
 use crate::base::chain::Chain;
 use crate::base::hint::cold_path;
 use crate::base::id::NodeId;
@@ -18,11 +19,12 @@ use crate::base::route::Route;
 use crate::base::time::Nanos;
 use crate::config::script::Fate;
 use crate::devices::network::NextHop;
+use crate::devices::network::tcp::Path;
 use crate::measure::ledger::Observer;
 use crate::measure::outcome::RunError;
 use crate::protocol::actor::Actor;
 use crate::record::trace::{MessageHeader, MessageKey};
-use crate::world::schedule::Schedule;
+use crate::world::schedule::{DueEvent, Schedule};
 
 /// The queue keys for the arrival of a message and of its duplicate, if there is one.
 pub(super) struct LinkArrival {
@@ -140,6 +142,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     fn send_to_neighbour(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         let chain = self.classify_work(chain, Some(message.kind()));
+        if self.sends_over_tcp(from, to, None) {
+            let Some(outgoing) = self.start_streaming(from, to, None, chain, &message) else { return };
+            return self.stream(outgoing, chain, DueEvent::Message(self.links.class(from, to), message));
+        }
         let Some((arrival, message)) = self.send_over_link(from, to, None, chain, message) else { return };
         if let Some(copy) = arrival.copy_key {
             self.schedule.push_message(copy, to, chain, arrival.class, message.clone());
@@ -147,7 +153,65 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule.push_message(arrival.key, to, chain, arrival.class, message);
     }
 
-    /// Sends a message to a neighbour. Returns the arrival and the possibly corrupted message; `None` if it was dropped.
+    /// Whether the next message to a neighbour enters a connection. `route` is set for the last hop of a relayed message.
+    #[inline]
+    pub(super) fn sends_over_tcp(&self, from: NodeId, to: NodeId, route: Option<&Route>) -> bool {
+        // The machine of a crashed node answers without a connection. Nor does one join the ends of a route, so a partition between
+        // them drops the message.
+        self.has_tcp_on(&Path::between_replicas((from, to)))
+            && self.nodes[from.index()].status != NodeStatus::Down
+            && !route.is_some_and(|route| self.is_cut_from_origin(route, to) && !self.partitions.blocks(from, to))
+    }
+
+    /// Reports a message to a neighbour as sent over TCP. `None` if the run has failed.
+    pub(super) fn start_streaming(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        route: Option<&Route>,
+        chain: Chain,
+        message: &A::Message,
+    ) -> Option<Outgoing> {
+        let (link, kind) = ((from, to), message.kind());
+        let (key, draw) = self.number_message(from, to)?;
+        let fate = self.links.draw_streamed_fate(link, route, kind, draw);
+        let fate = self.apply_named_steps(link, route, kind, fate);
+        let (header, class) = (MessageHeader::new(key.into(), link, kind), self.links.class(from, to));
+        let (bytes, content) = (self.links.wire_len(&message), Content::Message(message, chain));
+        self.retries.expect_arrival(key);
+        Some(
+            self.report_streamed(
+                Path::between_replicas(link),
+                StreamedMessage { key, header, class, bytes, draw, fate, content },
+            ),
+        )
+    }
+
+    /// Takes the key of the sender's next message, with the current time, and its random number. `None` if the run has failed.
+    #[inline]
+    fn number_message(&mut self, from: NodeId, to: NodeId) -> Option<(Key, u64)> {
+        let sender = &mut self.nodes[from.index()];
+        let Some(sequence) = sender.take_sequence() else {
+            self.fail(RunError::SequenceOverflow(from));
+            return None;
+        };
+        let draw_index = sender.sent;
+        sender.sent = draw_index.wrapping_add(1);
+        let draw = self.stream_keys.network.draw(from.0, draw_index);
+        let draw = self.priorities.as_ref().map_or(draw, |priorities| priorities.apply(from, to, draw_index, draw));
+        Some((Key::new(self.now.0, sender.rank, sequence), draw))
+    }
+
+    #[inline]
+    fn apply_named_steps(&mut self, link: Endpoints, route: Option<&Route>, kind: usize, fate: Fate) -> Fate {
+        if !S::TIMED || self.named_steps.effects.is_empty() {
+            return fate;
+        }
+        let name = A::message_kinds(&self.options)[kind].name;
+        self.named_steps.decide_fate(&self.run.settings.steps, self.now, name, link, route, fate)
+    }
+
+    /// Sends a datagram to a neighbour. Returns the arrival and the possibly corrupted message; `None` if it was dropped.
     /// `route` is set for the last hop of a relayed message.
     pub(super) fn send_over_link(
         &mut self,
@@ -195,20 +259,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         message: &A::Message,
     ) -> Option<LinkArrival> {
         let kind = message.kind();
-        let sender = &mut self.nodes[from.index()];
-        let Some(sequence) = sender.take_sequence() else {
-            self.fail(RunError::SequenceOverflow(from));
-            return None;
-        };
-        let (rank, draw_index) = (sender.rank, sender.sent);
-        sender.sent = draw_index.wrapping_add(1);
+        let (key, draw) = self.number_message(from, to)?;
         let class = self.links.class(from, to);
         let bytes = self.links.wire_bytes(from, to, self.links.wire_len(&message));
-        let draw = self.stream_keys.network.draw(from.0, draw_index);
-        let draw = self.priorities.as_ref().map_or(draw, |priorities| priorities.apply(from, to, draw_index, draw));
-        let unqueued = self.links.unqueued_burst(self.now, Some((from, to)), bytes);
+        let unqueued = self.links.unqueued_burst(self.now, &Path::between_replicas((from, to)), bytes);
         let without_delay = |corruption| Ok((Transit { corruption, ..Transit::after(0) }, unqueued));
-        let origin = route.map(|route| route.origin).filter(|origin| self.partitions.blocks(*origin, to));
+        let origin = route.filter(|route| self.is_cut_from_origin(route, to)).map(|route| route.origin);
         let blocked_sender = if self.partitions.blocks(from, to) { Some(from) } else { origin };
         let drawn = if blocked_sender.is_some() {
             Err(DropCause::Partition)
@@ -223,14 +279,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         let burst = drawn.map_or(unqueued, |(_, burst)| burst);
         // Steps follow the script, so that they also change a recorded run.
-        let mut drawn = self.resolve_fate((from, to), drawn.map(|(transit, _)| transit));
-        if S::TIMED && !self.named_steps.effects.is_empty() {
-            let name = A::message_kinds(&self.options)[kind].name;
-            drawn = self.named_steps.decide_fate(&self.run.settings.steps, self.now, name, (from, to), route, drawn);
-        }
+        let drawn = self.resolve_fate((from, to), drawn.map(|(transit, _)| transit));
+        let drawn = self.apply_named_steps((from, to), route, kind, drawn);
         let (transit, departure) = self.depart((from, to), class, drawn, burst);
         let inbound = self.first_inbound_queue(Some((from, to)), to).map(|queue| (queue, bytes));
-        let header = MessageHeader::new(MessageKey::Protocol(rank, sequence), (from, to), kind);
+        let header = MessageHeader::new(key.into(), (from, to), kind);
         let (delay, is_queued) = (transit.map(|transit| transit.delay), inbound.is_some());
         self.emit(WorldEvent::Sent(Sent {
             header,
@@ -245,11 +298,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let Transit { delay, copy_delay, corruption } = transit.ok()?;
         let copy_key = copy_delay.map(|delay| {
-            let key = Key::new((self.now + delay).0, rank, sequence | 1);
+            let key = Key::new((self.now + delay).0, key.rank(), key.sequence() | 1);
             self.emit(WorldEvent::Copied { original: header, copy: key.into(), class, delay, is_queued });
             key
         });
-        let key = Key::new((self.now + delay).0, rank, sequence);
+        let key = key.at((self.now + delay).0);
         Some(LinkArrival { key, copy_key, class, corruption, departure, inbound })
     }
 

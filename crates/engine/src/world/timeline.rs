@@ -1,5 +1,5 @@
 //! The timeline holds the external events of a run: faults, network changes and planned operations. Most are known at the start;
-//! triggers and inbox overflows add more during the run.
+//! triggers, inbox overflows and rerouting add more during the run.
 
 use super::states::Probe;
 use crate::base::collections::{ChunkMap, CompactSort};
@@ -22,6 +22,8 @@ pub(crate) enum TimelineEvent {
     InvokeOperation(OpId),
     /// An index into the named steps.
     FireTimer(usize),
+    /// Routing learns of the oldest change of faults that it does not know yet.
+    Reroute,
 }
 
 /// The events known at the start of a run: faults without triggers, planned operations, network changes and branches.

@@ -61,13 +61,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Settles the fate of a message that leaves its sender's queues as `burst`. Neither a script nor a step
     /// overrides the order of a link of an ordered `class`.
     #[inline]
-    pub(super) fn depart(
-        &mut self,
-        link: Endpoints,
-        class: LinkClass,
-        mut fate: Fate,
-        burst: Burst,
-    ) -> (Fate, Departure) {
+    pub(super) fn depart(&mut self, link: Endpoints, class: LinkClass, mut fate: Fate, burst: Burst) -> (Fate, Departure) {
         let queueing_delay = burst.tail - self.now;
         self.recorder.waits(|waits| {
             waits.plan_departure(&[

@@ -9,4 +9,5 @@ mod order;
 mod queues;
 mod routing;
 mod script;
+mod tcp;
 mod unsent;

@@ -202,3 +202,48 @@ fn exploration_treats_paths_as_single_steps() {
     assert!(search_result.complete && search_result.violation.is_none(), "{} states", search_result.states);
     assert!(search_result.states > 50, "{} states", search_result.states);
 }
+
+/// A ring of six, whose routes notice faults after 500 ms.
+fn healing_ring(faults: Vec<ScheduledFault>) -> Setup {
+    let mut setup = Setup { faults, ..topology_setup(Topology::Ring { reach: 1 }, 6, 10) };
+    setup.network.reroute_after = Some(500 * MILLISECOND);
+    setup
+}
+
+#[test]
+fn routes_avoid_a_crashed_relay_and_return_equally_late() {
+    let setup = healing_ring(vec![fault_at(1_000, crash(single_node(1))), fault_at(3_000, Fault::Restart(single_node(1)))]);
+    let sends = [1_499, 1_501, 3_499, 3_501].map(|at_ms| send(at_ms, 0, 2));
+    let run = run_checked(&setup, 0, sends.into());
+    assert_eq!(received(&run), [(1_541, 2, 0), (3_521, 2, 0), (3_539, 2, 0)]);
+    assert_eq!(count_dropped(&run, DropCause::Down), 1);
+}
+
+#[test]
+fn a_restarted_node_is_reached_before_it_relays_again() {
+    let setup = healing_ring(vec![fault_at(1_000, crash(single_node(1))), fault_at(3_000, Fault::Restart(single_node(1)))]);
+    for from in [1, 3] {
+        let run = run_checked(&setup, 0, vec![command(3_100 * MILLISECOND, from, Command::Broadcast)]);
+        assert_eq!(sorted_receivers(&run), Vec::from_iter((0..6).filter(|node| *node != from)));
+    }
+}
+
+#[test]
+fn routes_avoid_a_cut_link_even_between_its_ends() {
+    let cut = fault_at(1_000, Fault::Partition(0, Partition::OneWay(single_node(0), single_node(1))));
+    for (topology, detour_ms) in [(Topology::Ring { reach: 1 }, 50), (Topology::Mesh, 20)] {
+        let mut setup = healing_ring(vec![cut.clone()]);
+        setup.network.topology = topology;
+        let run = run_checked(&setup, 0, vec![send(1_400, 0, 1), send(2_000, 0, 1)]);
+        assert_eq!((received(&run), count_dropped(&run, DropCause::Partition)), (vec![(2_000 + detour_ms, 1, 0)], 1));
+        assert_eq!(sorted_receivers(&run_checked(&setup, 0, vec![command(2 * SECOND, 0, Command::Broadcast)])), [1, 2, 3, 4, 5]);
+    }
+}
+
+#[test]
+fn no_detour_crosses_a_partition_into_sides() {
+    let sides = Partition::Groups(vec![NodeSet::range(0, 3), NodeSet::range(3, 6)]);
+    let setup = healing_ring(vec![fault_at(1_000, Fault::Partition(0, sides))]);
+    let run = run_checked(&setup, 0, vec![command(2 * SECOND, 0, Command::Broadcast), send(3_000, 2, 3)]);
+    assert_eq!((sorted_receivers(&run), count_dropped(&run, DropCause::Partition)), (vec![1, 2], 4));
+}

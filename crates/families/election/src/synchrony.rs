@@ -16,7 +16,7 @@ const BILLION: u128 = 1_000_000_000;
 pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_trip_max: Nanos, until: Time) -> Option<String> {
     let earlier_faults = || outcome.faults().changes().iter().take_while(|(at, _)| *at <= until).map(|(_, fault)| fault);
     let breaks_synchrony = |cause| match cause {
-        DropCause::Down => outcome.faults().periods(&[Impairment::RelayDown]).last_end(until).is_some(),
+        DropCause::Down | DropCause::Reset => outcome.faults().periods(&[Impairment::RelayDown]).last_end(until).is_some(),
         DropCause::Partition => earlier_faults().any(|fault| matches!(fault, Fault::Partition(..))),
         _ => true,
     };

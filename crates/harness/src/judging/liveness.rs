@@ -53,7 +53,8 @@ pub const TOLERATED_LOSS: f64 = 0.2;
 pub fn lossy_links(setup: &Setup, tolerated_loss: f64) -> Option<&'static str> {
     // However rarely a packet is lost, a long enough message never arrives.
     let loses_packets = setup.network.loses_packets;
-    let tolerated = |link: &Link| if loses_packets && link.packets.is_some() { 0.0 } else { tolerated_loss };
+    let tolerated =
+        |link: &Link| if loses_packets && link.packets.is_some() && !link.transport.is_tcp() { 0.0 } else { tolerated_loss };
     let is_lossy = |link: &Link| link.loss.to_f64() > tolerated(link) || link.bursts.is_some() || link.corruption.is_some();
     setup
         .network
@@ -83,8 +84,7 @@ pub fn unless_delayed(finding: Finding, is_hindered_until_end: bool, broken_assu
 pub fn baseline_loss(outcome: &Outcome) -> f64 {
     let counts = outcome.ledger.between_replicas();
     let drops = DropCause::ALL.into_iter().zip(counts.dropped);
-    let lost: u64 =
-        drops.filter(|(cause, _)| !matches!(cause, DropCause::Down | DropCause::Partition)).map(|(_, count)| count).sum();
+    let lost: u64 = drops.filter(|(cause, _)| cause.is_of_network()).map(|(_, count)| count).sum();
     let degradations = outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Degrade(..)));
     lost.saturating_sub(degradations.map(|record| record.messages_lost).sum()) as f64 / counts.sent.max(1) as f64
 }

@@ -96,7 +96,9 @@ pub(super) fn quiet_network(network: &NetworkPlan) -> NetworkPlan {
     NetworkPlan {
         topology: Topology::Mesh,
         routing: network.routing,
-        link: Link::faultless(latency),
+        reroute_after: None,
+        // Without TCP, a scripted loss would take a message instead of a segment.
+        link: Link { transport: network.link.transport, ..Link::faultless(latency) },
         client_latency: network
             .client_latency
             .as_ref()

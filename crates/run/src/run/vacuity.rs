@@ -37,6 +37,10 @@ impl RunReport<'_> {
             let reason = self.why_kind_is_unknown(kind).map(|reason| format!("network.delay-by-kind has no effect: {reason}"));
             untested.extend(reason.map(|reason| Untested::part(format!("delay of {kind}"), reason)));
         }
+        for kind in &self.plan.settings.priorities {
+            let reason = self.why_kind_is_unknown(kind).map(|reason| format!("network.priorities has no effect: {reason}"));
+            untested.extend(reason.map(|reason| Untested::part(format!("priority of {kind}"), reason)));
+        }
         for expectation in &self.plan.expectations {
             let subject = || TestSubject::Expectation(expectation.name.clone());
             untested.extend(self.why_vacuous(&expectation.claim).map(|reason| Untested { subject: subject(), reason }));

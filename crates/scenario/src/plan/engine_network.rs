@@ -28,6 +28,7 @@ pub(crate) fn engine_network(
     let mut network = Network {
         topology: plan.topology.clone(),
         routing: plan.routing,
+        reroute_after: plan.reroute_after,
         client_latency: plan.client_latency.clone(),
         clients_at_sites: !regions.is_empty(),
         changes,

@@ -8,6 +8,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{Bandwidth, Link, Packets, Reordering, Routing};
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::topology::Topology;
+use quorate_engine::transport::Transport;
 use std::fmt;
 
 /// The `[network]` section.
@@ -15,6 +16,7 @@ use std::fmt;
 pub struct NetworkPlan {
     pub topology: Topology,
     pub routing: Routing,
+    pub reroute_after: Option<Nanos>,
     /// The default for all links.
     pub link: Link,
     /// One-way delay between a client and its home replica. `None` means no delay.
@@ -43,7 +45,11 @@ impl NetworkPlan {
     }
 
     pub fn has_packets(&self) -> bool {
-        self.link.packets.is_some() || self.links.iter().any(|entry| entry.options.packets.is_some())
+        self.link.packets.is_some() || self.links.iter().any(|entry| entry.options.packets.is_some()) || self.has_tcp()
+    }
+
+    pub fn has_tcp(&self) -> bool {
+        self.link.transport.is_tcp() || self.links.iter().any(|entry| entry.options.transport.is_some_and(Transport::is_tcp))
     }
 }
 
@@ -112,6 +118,7 @@ pub struct LinkOptions {
     pub corruption: Option<Corruption>,
     pub packets: Option<Packets>,
     pub bandwidth: Option<Bandwidth>,
+    pub transport: Option<Transport>,
 }
 
 /// Selects links by their endpoints.
@@ -190,7 +197,7 @@ impl LinkSelection {
 
 impl LinkOptions {
     pub(crate) fn apply(&self, link: &mut Link) {
-        let LinkOptions { latency, loss, duplication, reordering, bursts, corruption, packets, bandwidth } = self;
+        let LinkOptions { latency, loss, duplication, reordering, bursts, corruption, packets, bandwidth, transport } = self;
         link.latency = latency.as_ref().unwrap_or(&link.latency).clone();
         link.loss = loss.unwrap_or(link.loss);
         link.duplication = duplication.unwrap_or(link.duplication);
@@ -199,5 +206,6 @@ impl LinkOptions {
         link.corruption = corruption.or(link.corruption);
         link.packets = packets.or(link.packets);
         link.bandwidth = bandwidth.or(link.bandwidth);
+        link.transport = transport.unwrap_or(link.transport);
     }
 }

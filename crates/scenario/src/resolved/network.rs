@@ -19,7 +19,8 @@ pub(super) fn network_json(plan: &Plan) -> JsonTable {
     let NetworkPlan { topology, matrix, links, changes, .. } = network;
     JsonTable::default()
         .with("topology", topology_json(topology))
-        // Shrinking may have removed the packets or the regions.
+        // Shrinking may have removed the packets, the regions or the links with TCP.
+        .with_items("priorities", settings.priorities.iter().copied().filter(|_| network.has_tcp()))
         .with_some("loss-per", (plan.links.loses_packets && network.has_packets()).then_some("packet"))
         .with_some("region-bandwidth", shared.between_regions.as_ref().filter(|_| !plan.regions.is_empty()).map(bandwidth_json))
         .with_entries("delay-by-kind", settings.delays_by_kind.iter().map(|(kind, delay)| (kind, random_duration_json(delay))))

@@ -70,6 +70,7 @@ pub mod stored;
 mod targets;
 mod timeline;
 mod topology;
+mod transport;
 pub mod tree;
 mod unknown_keys;
 mod window;

@@ -10,6 +10,7 @@ use super::schema::network::{LINKS, NETWORK_SECTION};
 use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use super::topology::parse_topology;
+use super::transport::parse_priorities;
 use crate::plan::{
     ChangeEntry, ChangeKind, DEFAULT_CLASS, InvalidLinks, LINKS_MAX, LinkEntry, LinkOptions, LinkSelection, NetworkPlan,
     REGION_CLASSES,
@@ -25,7 +26,7 @@ use quorate_harness::hosted;
 use serde_json::{Value, json};
 
 /// Largest mesh whose links can change during the run. Such changes require an explicit graph of all node pairs.
-const MESH_NODES_MAX: u32 = 4_000;
+pub(super) const MESH_NODES_MAX: u32 = 4_000;
 
 /// Parses the section. If it is absent, returns a full mesh of default links.
 pub(crate) fn parse_network(
@@ -39,6 +40,7 @@ pub(crate) fn parse_network(
     let blank = NetworkPlan {
         topology,
         routing: Routing::FewestHops,
+        reroute_after: None,
         link: Link::faultless(Distribution::Constant { ns: 0 }),
         client_latency: None,
         matrix: None,
@@ -88,6 +90,7 @@ pub(crate) fn parse_settings(section: &SpannedValue<'_>, cluster: &Cluster<'_>, 
     };
     let delays = problems.optional(section, "delay-by-kind", |table| table.entries().map(parse_delay).collect());
     settings.delays_by_kind = delays.unwrap_or_default();
+    settings.priorities = problems.optional(section, "priorities", |kinds| parse_priorities(kinds, cluster)).unwrap_or_default();
     settings
 }
 

@@ -130,8 +130,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
     let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths);
     let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
-    if let Some(network) = &engine_network {
-        let round_trip = request_round_trip(network, &hosts, &disks, &settings, nodes);
+    if let Some(links) = &engine_network {
+        super::transport::refuse_idle_keys(&section, &network, links, nodes, problems);
+        let round_trip = request_round_trip(links, &hosts, &disks, &settings, nodes);
         protocol::follow_round_trip(root, &protocol, round_trip, &mut options);
     }
     protocol::scale_timers(root.node, &protocol, timer_scale, &mut options);

@@ -232,6 +232,8 @@ pub(super) fn loss_phrase(trace: &Trace, arrow: &Arrow, cause: DropCause) -> Str
         DropCause::NoRoute => "lost, because no link leads there".to_string(),
         DropCause::Queue | DropCause::Inbox => "dropped by a full queue".to_string(),
         DropCause::Loss | DropCause::Corrupt => "lost by the network".to_string(),
+        DropCause::Reset => "lost in a reset of its connection".to_string(),
+        DropCause::Cancelled => "withdrawn by its sender".to_string(),
     }
 }
 

@@ -167,6 +167,11 @@ impl Distribution {
         if p <= 0.5 { parts::tail_quantile(&parts, Tail::Lower, p) } else { parts::tail_quantile(&parts, Tail::Upper, 1.0 - p) }
     }
 
+    /// In ns.
+    pub(crate) fn median(&self) -> u64 {
+        libm::round(self.quantile(0.5)) as u64
+    }
+
     /// The exact mean in nanoseconds, without rounding or saturation. May be infinite for a Pareto distribution.
     ///
     /// # Panics

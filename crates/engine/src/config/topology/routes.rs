@@ -1,7 +1,7 @@
 //! Shortest paths through a graph, computed on first use and cached.
 //!
-//! Routes depend on links only. A message to a node that is down or partitioned is lost on the way, as in a network whose routing
-//! has not yet noticed the failure. After a change of the graph, call [`Routes::clear`].
+//! Routes depend on the graph only, so a network that avoids faults gives them one without the failed links.
+//! After a change of the graph, call [`Routes::clear`].
 
 use super::Graph;
 use crate::base::collections::HashMap;

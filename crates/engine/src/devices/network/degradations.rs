@@ -6,7 +6,7 @@ use crate::base::latency::Sampler;
 use crate::base::link::{DropCause, Endpoints, Transit, TransitCorruption};
 use crate::base::random::{lane, mix};
 use crate::base::route::{LinkFault, Route};
-use crate::base::time::Time;
+use crate::base::time::{Nanos, Time};
 use crate::config::fault::Degradation;
 use crate::config::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 
@@ -25,6 +25,7 @@ struct ActiveDegradation {
     degradation: Degradation,
     activations: Activations,
     rules: LinkRules,
+    median_delay: Nanos,
     /// Salts this degradation's random draws. Derived from the links and the start time rather than from `id`, which changes
     /// when earlier faults are removed from the scenario.
     salt: u64,
@@ -75,7 +76,8 @@ impl Degradations {
         let stats = DegradationStats { fault_index, messages_lost: 0, messages_changed: 0 };
         let activations = Activations::new(self.start_count);
         let (degradation, burst_states) = (degradation.clone(), BurstStates::default());
-        self.active.push(ActiveDegradation { id, degradation, activations, rules, salt, burst_states, stats });
+        let median_delay = degradation.delay.as_ref().map_or(0, |delay| delay.distribution().median());
+        self.active.push(ActiveDegradation { id, degradation, activations, rules, median_delay, salt, burst_states, stats });
     }
 
     /// Ends activations of the degradations with this id. Returns the statistics of the degradations that became inactive.
@@ -145,6 +147,34 @@ impl Degradations {
         Ok(())
     }
 
+    /// The further delay of a TCP segment on a link; `None` if it is lost or corrupted. Either only delays messages. A delay counts
+    /// only if the segment `leads` its flight.
+    #[inline]
+    pub(super) fn apply_to_segment(&mut self, hop: Hop<'_>, draw: u64, leads: bool) -> Option<Nanos> {
+        let is_on_link = |active: &&mut ActiveDegradation| active.covers(hop.link);
+        let mut on_link = self.active.iter_mut().filter(is_on_link);
+        on_link.try_fold(0, |delay: Nanos, active| {
+            Some(delay.saturating_add(active.apply_to_segment(hop.endpoints, draw, leads)?))
+        })
+    }
+
+    /// Like [`Degradations::apply_to_segment`], for the degradations that name only the ends of a relayed message.
+    pub(super) fn apply_by_ends(&mut self, route: &Route, last_link: Endpoints, draw: u64) -> Option<Nanos> {
+        let ends = (route.origin, last_link.1);
+        let mut naming = self.active.iter_mut().filter(|active| active.names_ends(route, last_link));
+        naming.try_fold(0, |delay: Nanos, active| Some(delay.saturating_add(active.apply_to_segment(ends, draw, true)?)))
+    }
+
+    #[inline]
+    pub(super) fn median_delay(&self, link: Endpoints) -> Nanos {
+        self.active.iter().filter(|active| active.covers(link)).map(|active| active.median_delay).fold(0, Nanos::saturating_add)
+    }
+
+    #[inline]
+    pub(super) fn loses_all(&self, link: Endpoints) -> bool {
+        self.active.iter().any(|active| active.rules.loses_all() && active.covers(link))
+    }
+
     /// Determines only whether a message is corrupted. Used by replay, which needs neither delays nor losses.
     pub(super) fn draw_corruption(&self, hop: Hop<'_>, draw: u64) -> Option<TransitCorruption> {
         let covering = self.active.iter().filter(|active| active.affected_pair(hop).is_some());
@@ -153,6 +183,14 @@ impl Degradations {
 }
 
 impl ActiveDegradation {
+    fn apply_to_segment(&mut self, (from, to): Endpoints, draw: u64, leads: bool) -> Option<Nanos> {
+        let effects = self.rules.apply(from, to, self.draw(draw), 1, &mut self.burst_states);
+        let intact = effects.filter(|effects| effects.corruption.is_none());
+        let delay = intact.map(|effects| effects.extra_delay.saturating_add(effects.reordering_delay));
+        self.stats.messages_changed += u64::from(delay.is_none_or(|delay| leads && delay > 0));
+        delay
+    }
+
     /// The pair whose bursts of loss the message shares; `None` if the degradation does not act on this hop.
     fn affected_pair(&self, hop: Hop<'_>) -> Option<Endpoints> {
         if self.covers(hop.link) {

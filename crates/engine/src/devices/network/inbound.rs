@@ -55,6 +55,14 @@ impl Links {
         self.first_inbound_queue(None, to).filter(|next| *next != current)
     }
 
+    pub(super) fn inbound_bandwidth(&self, which: InboundQueue, to: NodeId) -> Bandwidth {
+        let queue = self.inbound.as_ref().and_then(|inbound| match which {
+            InboundQueue::SharedLink(index) => inbound.shared_links.get(index as usize),
+            InboundQueue::Ingress => inbound.interfaces[to.index()].as_ref(),
+        });
+        queue.expect("`first_inbound_queue` has named the queue").0
+    }
+
     /// Returns the burst as it leaves the queue, or `None` if the queue is full.
     pub(crate) fn enqueue_inbound(&mut self, burst: Burst, which: InboundQueue, (from, to): Endpoints) -> Option<Burst> {
         let queue = self.inbound.as_mut().and_then(|inbound| match which {

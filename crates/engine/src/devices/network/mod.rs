@@ -1,15 +1,17 @@
 //! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
 //! queues, the link's own `link_rules`, and the `degradations` that faults have added. A link that keeps the `order` of messages
-//! may then delay it further, and so may the [`inbound`] queues.
+//! may then delay it further, and so may the [`inbound`] queues. On a link with [`tcp`], flights of segments pass the same stages.
 //!
 //! Each message has one random number, its `draw`. Further independent values are derived from the draw and an index, called
 //! a *lane*. A client's *home* is the replica next to which it is located.
 
 mod degradations;
+mod detours;
 mod inbound;
 mod order;
 mod queues;
 mod sites;
+pub(crate) mod tcp;
 
 use crate::base::activations::EndedActivations;
 use crate::base::histogram::WaitTimes;
@@ -33,12 +35,15 @@ use crate::config::topology::{BroadcastTree, Graph, InvalidTopology, Routes, Top
 use crate::config::workload::RecordedCosts;
 pub(crate) use degradations::DegradationStats;
 use degradations::{Degradations, Hop};
+use detours::Detours;
+pub(crate) use detours::RoutingView;
 use inbound::InboundQueues;
 use order::LinkOrder;
 pub(crate) use queues::Burst;
 use queues::Queues;
 use sites::Sites;
 use std::sync::Arc;
+use tcp::Path;
 
 /// The lane used when a client's message travels between the home and another replica. `link_rules` defines the other lanes.
 const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
@@ -53,6 +58,7 @@ pub(crate) struct Links {
     /// One entry for each link definition in the setup.
     kinds: Arc<[LinkKind]>,
     client_delay: Option<Sampler>,
+    client_median: Nanos,
     /// Indexed by kind of message; see [`setup::Settings::delays_by_kind`].
     kind_delays: Vec<Option<Sampler>>,
     sites: Sites,
@@ -60,6 +66,8 @@ pub(crate) struct Links {
     graph: Option<Graph>,
     overlay: TopologyOverlay,
     routes: Routes,
+    /// `None` while routing knows of no fault.
+    detours: Option<Box<Detours>>,
     /// The changes so far, and the graph before them.
     history: LinkHistory,
     routing: Routing,
@@ -115,8 +123,9 @@ impl Links {
     pub(crate) fn new(run: &Setup, message_kinds: &[MessageKind]) -> Result<Links, InvalidTopology> {
         let network = &run.network;
         let mut graph = network.topology.graph(run.nodes, run.seed)?;
-        // A full mesh needs no graph, unless its links change.
-        if graph.is_none() && network.changes.iter().any(|change| !matches!(change.change, NetworkChange::Move(..))) {
+        // A full mesh needs no graph, unless its links or routes change.
+        let has_changing_links = network.changes.iter().any(|change| !matches!(change.change, NetworkChange::Move(..)));
+        if graph.is_none() && (has_changing_links || network.reroute_after.is_some()) {
             let all_pairs: Vec<_> = (0..run.nodes).flat_map(|a| (a + 1..run.nodes).map(move |b| (a, b))).collect();
             graph = Some(Graph::new(run.nodes, &all_pairs));
         }
@@ -142,10 +151,12 @@ impl Links {
             disabled_fast_path: None,
             kinds,
             client_delay: network.client_latency.as_ref().map(RandomDuration::sampler),
+            client_median: network.client_latency.as_ref().map_or(0, |latency| latency.distribution().median()),
             kind_delays,
             sites: Sites::new(&network.sites, run.nodes),
             overlay: TopologyOverlay::default(),
             routes: Routes::new(),
+            detours: None,
             history: LinkHistory::default(),
             routing: network.routing,
             graph,
@@ -173,7 +184,8 @@ impl Links {
 
     /// A full mesh that replaces an invalid topology, so that the world can be built and then report the error.
     pub(crate) fn placeholder(run: &Setup, message_kinds: &[MessageKind]) -> Links {
-        let network = setup::Network { topology: Topology::Mesh, changes: Vec::new(), ..run.network.clone() };
+        let network =
+            setup::Network { topology: Topology::Mesh, changes: Vec::new(), reroute_after: None, ..run.network.clone() };
         Links::new(&Setup { network, ..run.clone() }, message_kinds).expect("a full mesh is valid for any number of nodes")
     }
 
@@ -190,6 +202,9 @@ impl Links {
 
     /// The shortest-path tree along which the broadcasts of `origin` are forwarded; `None` in a full mesh.
     pub(crate) fn broadcast_tree(&mut self, origin: NodeId) -> Option<Arc<BroadcastTree>> {
+        if let Some(detours) = &mut self.detours {
+            return Some(detours.routes.tree(&detours.graph, origin));
+        }
         self.graph.as_ref().map(|graph| self.routes.tree(graph, origin))
     }
 
@@ -200,6 +215,9 @@ impl Links {
     #[inline]
     pub(crate) fn next_hop(&mut self, from: NodeId, to: NodeId) -> NextHop {
         let Some(graph) = &self.graph else { return NextHop::Direct };
+        if let Some(next) = self.detours.as_mut().and_then(|detours| detours.next_hop(from, to)) {
+            return if next == to { NextHop::Direct } else { NextHop::Via(next) };
+        }
         if graph.has_edge(from, to) {
             return NextHop::Direct;
         }
@@ -263,6 +281,19 @@ impl Links {
         transit
     }
 
+    /// What the setup and the faults do to a message on a TCP link as a whole, rather than to its segments. `route` is set for the
+    /// last hop of a relayed message.
+    pub(crate) fn draw_streamed_fate(
+        &mut self,
+        link: Endpoints,
+        route: Option<&Route>,
+        kind: usize,
+        draw: u64,
+    ) -> Result<Transit, DropCause> {
+        let delay = route.map_or(Some(0), |route| self.degradations.apply_by_ends(route, link, draw)).ok_or(DropCause::Loss)?;
+        Ok(self.add_kind_delay(Transit::after(delay), kind, draw))
+    }
+
     /// Like [`Links::transmit`], but applies the rules and degradations of the link `link_endpoints`. The queue and the
     /// burst-loss state still belong to `from` and `to`.
     #[inline(always)]
@@ -302,10 +333,9 @@ impl Links {
         Ok((transit, burst))
     }
 
-    /// The packets of a message that meets no queue at its sender. Without a `link`, they are those of the first link.
-    pub(crate) fn unqueued_burst(&self, now: Time, link: Option<Endpoints>, bytes: u64) -> Burst {
-        let kind = link.map_or(&self.kinds[0], |(from, to)| self.kind(from, to));
-        Burst::of_message(now, bytes, kind.packet_bytes())
+    /// The packets of a message that meets no queue at its sender.
+    pub(crate) fn unqueued_burst(&self, now: Time, path: &Path, bytes: u64) -> Burst {
+        Burst::of_message(now, bytes, self.kind_on(path).packet_bytes())
     }
 
     /// Empties the queues of a node's network interface and of its links.
@@ -391,6 +421,7 @@ impl Links {
         let before = std::mem::replace(graph, graph.with_changes(&add, &remove));
         self.history.initial_graph.get_or_insert(before);
         self.routes.clear();
+        self.renew_detours();
     }
 
     /// Hands over the graph at the end of a run.
@@ -415,7 +446,7 @@ impl LinkKind {
 
     fn fast_path(&self) -> Option<FastPath> {
         let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
-        let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();
+        let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none() && self.tcp.is_none();
         is_eligible.then(|| FastPath { latency: self.delay.clone(), rules })
     }
 }
@@ -433,9 +464,16 @@ impl Packets {
         wire_bytes.div_ceil(self.full_bytes()).max(1)
     }
 
-    /// The size of a message including packet headers. An empty message takes one packet.
+    /// The number of packets of a message that has this size without headers. An empty message takes one.
+    #[inline]
+    fn count_for(&self, message_bytes: u64) -> u64 {
+        let payload_bytes = u64::from(self.payload_bytes);
+        if message_bytes <= payload_bytes { 1 } else { message_bytes.div_ceil(payload_bytes) }
+    }
+
+    /// The size of a message including packet headers.
+    #[inline]
     pub fn bytes(&self, message_bytes: u64) -> u64 {
-        let packet_count = message_bytes.div_ceil(u64::from(self.payload_bytes)).max(1);
-        message_bytes.saturating_add(packet_count.saturating_mul(u64::from(self.header_bytes)))
+        message_bytes.saturating_add(self.count_for(message_bytes).saturating_mul(u64::from(self.header_bytes)))
     }
 }

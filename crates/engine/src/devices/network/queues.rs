@@ -125,6 +125,12 @@ impl Queues {
         !self.interfaces.is_empty()
     }
 
+    /// The bandwidth of a node's outgoing interface, and when that will be free.
+    pub(super) fn interface(&self, node: NodeId) -> Option<(Bandwidth, Time)> {
+        let (bandwidth, queue) = self.interfaces.get(node.index())?.as_ref()?;
+        Some((*bandwidth, Time(queue.busy_until)))
+    }
+
     /// Whether a message from this replica over a link of this bandwidth may have to wait.
     #[inline]
     pub(super) fn may_delay(&self, from: NodeId, link: Option<&Bandwidth>) -> bool {
@@ -133,7 +139,12 @@ impl Queues {
 
     /// Passes a burst through the sender's interface and then through `link`, given as (index in the setup, bandwidth). Returns
     /// `None` if a queue is full. What the link's queue rejects still uses interface bandwidth.
-    pub(super) fn enqueue(&mut self, mut burst: Burst, (from, to): Endpoints, link: (usize, Option<&Bandwidth>)) -> Option<Burst> {
+    pub(super) fn enqueue(
+        &mut self,
+        mut burst: Burst,
+        (from, to): Endpoints,
+        link: (usize, Option<&Bandwidth>),
+    ) -> Option<Burst> {
         let now = burst.head;
         if let Some(Some((rate, queue))) = self.interfaces.get_mut(from.index()) {
             burst = queue.push(burst, rate, &mut self.meter)?;
@@ -203,7 +214,8 @@ mod tests {
     fn queues_are_first_in_first_out_and_reject_messages_when_full() {
         let rate = Bandwidth { queue_bytes: Some(250), ..RATE };
         let mut queue = empty_queue();
-        let mut send = |at, bytes| queue.push(message(at, bytes), &rate, &mut Meter::new(&[])).map(|left| (left.waited, left.tail.0));
+        let mut send =
+            |at, bytes| queue.push(message(at, bytes), &rate, &mut Meter::new(&[])).map(|left| (left.waited, left.tail.0));
         assert_eq!(send(0, 100), Some((0, 100_000)));
         assert_eq!(send(0, 100), Some((100_000, 200_000)), "waits for the first message");
         assert_eq!(send(0, 100), None, "300 bytes exceed the capacity of 250");
@@ -233,7 +245,8 @@ mod tests {
     #[test]
     fn only_busy_links_keep_a_queue() {
         let mut queues = no_queues();
-        let mut send = |at, to, bytes| queues.enqueue(message(at, bytes), (NodeId(0), NodeId(to)), (0, Some(&RATE))).unwrap().tail.0 - at;
+        let mut send =
+            |at, to, bytes| queues.enqueue(message(at, bytes), (NodeId(0), NodeId(to)), (0, Some(&RATE))).unwrap().tail.0 - at;
         send(0, 1, 1_000_000);
         (2..1_000).for_each(|to| assert_eq!(send(u64::from(to) * 10_000, to, 1), 1_000));
         assert_eq!(send(SECOND / 2, 1, 1), SECOND / 2 + 1_000);

@@ -77,6 +77,7 @@ fn wrap_effect<A: Embeds<B>, B: Actor>(effect: Effect<B>) -> Option<Effect<A>> {
     }
     Some(match effect {
         Effect::Send(to, message) => Effect::Send(to, A::wrap_message(message)),
+        Effect::CancelSend(to, message) => Effect::CancelSend(to, A::wrap_message(message)),
         Effect::Broadcast(message) => Effect::Broadcast(A::wrap_message(message)),
         Effect::AddRecipient(to) => Effect::AddRecipient(to),
         Effect::Multicast(message) => Effect::Multicast(A::wrap_message(message)),
@@ -111,7 +112,7 @@ impl<A: Actor> Effect<A> {
             Effect::Publish(_) | Effect::Withdraw | Effect::Accept(..) | Effect::Holds(..) | Effect::Supersede(..) => true,
             Effect::Send(..) | Effect::Broadcast(_) | Effect::AddRecipient(_) | Effect::Multicast(_) => false,
             Effect::SetTimer(..) | Effect::CancelTimer(_) | Effect::Append(_) | Effect::Sync => false,
-            Effect::Fact(_) | Effect::Halt | Effect::Maintenance => false,
+            Effect::CancelSend(..) | Effect::Fact(_) | Effect::Halt | Effect::Maintenance => false,
             Effect::BeginRepeats | Effect::EndRepeats | Effect::StandAside | Effect::HandOver(_) => false,
         }
     }

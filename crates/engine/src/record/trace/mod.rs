@@ -6,6 +6,7 @@ mod added_causes;
 mod causes;
 pub mod programs;
 mod recorder;
+mod stalls;
 mod text;
 mod twins;
 
@@ -29,6 +30,7 @@ pub(crate) use causes::MessageKey;
 pub use recorder::FAULTS_MAX;
 pub use recorder::OperationTexts;
 pub(crate) use recorder::{MessageContent, MessageHeader, Recorder};
+pub use stalls::Stall;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use text::LazyTexts;
@@ -203,6 +205,8 @@ pub struct Trace {
     pub initial_states: Vec<InitialState>,
     /// The faults of the run with their targets resolved, each with the time at which it was applied.
     pub faults: Vec<(Time, Fault)>,
+    /// In the order of their beginnings.
+    pub stalls: Vec<Stall>,
     pub operations: Vec<TracedOperation>,
     details: Rc<EventDetails>,
     pub(crate) state_log: Option<Rc<StateLog>>,

@@ -4,6 +4,7 @@
 use super::added_causes::AddedCauses;
 use super::causes::{Cause, MessageKey, PendingCauses};
 use super::programs::ProgramDetails;
+use super::stalls::Stalls;
 use super::text::{LazyTexts, truncated_debug_text};
 use super::twins::TwinEvents;
 use super::{
@@ -108,6 +109,7 @@ pub(crate) struct Recording<A: Actor> {
     current_states: Vec<StateSummary>,
     faults: Vec<(Time, Fault)>,
     late_faults: Vec<LateFault>,
+    stalls: Stalls,
     twins: TwinEvents,
     added_causes: AddedCauses,
     /// What a byzantine node has changed in the message that it sends next.
@@ -144,6 +146,7 @@ impl<A: Actor> Recorder<A> {
                 current_states: Vec::new(),
                 faults: Vec::new(),
                 late_faults: Vec::new(),
+                stalls: Stalls::default(),
                 twins: TwinEvents::default(),
                 added_causes: AddedCauses::default(),
                 next_lie: None,
@@ -346,6 +349,16 @@ impl<A: Actor> Recording<A> {
             TraceEventKind::Copy { arrives, .. } => *arrives = arrival,
             other => unreachable!("{key:?} is in flight, but began with {other:?}"),
         }
+    }
+
+    #[cold]
+    pub(crate) fn begin_stall(&mut self, endpoints: Endpoints, since: Time) {
+        self.stalls.begin(endpoints, since, &self.selection);
+    }
+
+    #[cold]
+    pub(crate) fn end_stall(&mut self, endpoints: Endpoints, at: Time) {
+        self.stalls.end(endpoints, at, &self.selection);
     }
 
     /// Records that the running handler continues the work of an operation.
@@ -598,6 +611,7 @@ impl<A: Actor> Recording<A> {
         Trace {
             nodes,
             kinds: outcome.ledger.kinds().to_vec(),
+            stalls: self.stalls.finish(),
             selection: self.selection,
             ended: outcome.ended,
             events: self.events,

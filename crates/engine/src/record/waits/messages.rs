@@ -13,6 +13,22 @@ impl WaitRecorder {
         self.next_stages = stages.to_vec();
     }
 
+    /// Says that the stages of the message that is sent next will come from [`WaitRecorder::leave_connection`].
+    pub(crate) fn plan_connection(&mut self) {
+        self.enters_connection = true;
+    }
+
+    /// Adds the steps of a message that leaves its connection `now`: the `stages` and the `flight`, each with its length.
+    pub(crate) fn leave_connection(&mut self, now: Time, header: MessageHeader, stages: &[(Delay, Nanos)], flight: Nanos) {
+        let Some((mut last, next_delay)) = self.messages.remove(&header.message) else { return };
+        for &(delay, length) in stages {
+            last = self.extend(last, self.graph.step(last).at + length, header.from, delay);
+        }
+        last = self.push(self.after(last, self.graph.step(last).at + flight, header.to, Delay::Flight));
+        last = self.extend(last, now, header.to, Delay::LinkOrder);
+        self.messages.insert(header.message, (last, next_delay));
+    }
+
     pub(crate) fn send(
         &mut self,
         at: Time,
@@ -49,6 +65,10 @@ impl WaitRecorder {
             send.previous = self.extend(started, send.at, header.from, Delay::Sending);
         }
         let (mut last, mut stages) = (self.push(send), std::mem::take(&mut self.next_stages));
+        if std::mem::take(&mut self.enters_connection) {
+            self.messages.insert(header.message, (last, Delay::Paused));
+            return;
+        }
         let arrival = match fate {
             Ok(arrival) => arrival,
             Err(cause) => return self.note_loss(send.at, last, cause),

@@ -20,6 +20,8 @@ pub(crate) struct WaitRecorder {
     pub(super) messages: HashMap<MessageKey, (StepId, Delay)>,
     /// The stages of the message that is sent next, each with the time from the send to its end.
     pub(super) next_stages: Vec<(Delay, Nanos)>,
+    /// Whether the message that is sent next enters a TCP connection, which gives its stages later.
+    pub(super) enters_connection: bool,
     /// The last step of the message that was lost last.
     pub(super) last_loss: StepId,
     /// The step that set each timer, and its deadline.

@@ -28,6 +28,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 Effect::Send(to, message) => self.send_as_twin(id, to, chain.extended(), message),
                 Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), chain, &message),
                 Effect::StandAside | Effect::HandOver(_) | Effect::Maintenance => {}
+                Effect::CancelSend(to, message) => self.cancel_send(id, to, &message),
                 Effect::BeginRepeats => self.retries.nest(1),
                 Effect::EndRepeats => self.retries.nest(-1),
                 Effect::AddRecipient(to) => _ = recipients.insert(to),

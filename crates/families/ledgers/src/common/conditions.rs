@@ -29,7 +29,7 @@ impl Conditions {
             dishonest: outcome.faulty.iter().copied().chain(attacker).collect(),
             has_lost_disk: outcome.has_lost_disk(),
             has_faults: !outcome.faults().disturbances(&[]).all().is_empty() || outcome.faults().lasting_fault().is_some(),
-            has_loss: drops.any(|(cause, count)| count > 0 && !matches!(cause, DropCause::Down | DropCause::Partition)),
+            has_loss: drops.any(|(cause, count)| count > 0 && cause.is_of_network()),
             is_hindered_until_end: is_hindered_until_end(outcome),
             delay_max: outcome.ledger.delays().quantile(1.0).unwrap_or(0) + outcome.host_waits.longest,
             delay_median: outcome.ledger.delays().quantile(0.5).unwrap_or(0),

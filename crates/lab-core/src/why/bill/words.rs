@@ -17,6 +17,9 @@ fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
         Delay::None => ("unexplained", "unexplained", " before "),
         Delay::SendQueue => ("send-queue", "send queue", " for "),
         Delay::Sending => ("sending", "sending", " of "),
+        Delay::Handshake => ("handshake", "TCP handshake", " for "),
+        Delay::Window => ("window", "TCP window", " for "),
+        Delay::Repair => ("repair", "TCP repair", " for "),
         Delay::SharedLinkQueue => ("shared-link-queue", "shared link queue", " for "),
         Delay::IngressQueue => ("ingress-queue", "ingress queue", " for "),
         Delay::Reception => ("reception", "reception", " of "),
@@ -104,7 +107,14 @@ impl<'r> Words<'r> {
                 format!(" between {} and a service", self.place(from))
             }
             (
-                Delay::Flight | Delay::LinkQueue | Delay::SharedLinkQueue | Delay::Transmission | Delay::LinkOrder,
+                Delay::Flight
+                | Delay::LinkQueue
+                | Delay::SharedLinkQueue
+                | Delay::Transmission
+                | Delay::LinkOrder
+                | Delay::Handshake
+                | Delay::Window
+                | Delay::Repair,
                 Awaited::Message { from, to, .. },
             ) => {
                 format!(" from {} to {}", self.place(from), self.place(to))

@@ -8,6 +8,7 @@ use quorate_engine::histogram::WaitTimes;
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::link::DropCause;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::transport::TransportCounts;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{
@@ -57,6 +58,7 @@ pub(super) fn section(run: &RunReport<'_>) -> Section {
     if ledger.relayed > 0 {
         section.add_text(format!("{} relayed for another replica", count_with_noun(ledger.relayed, "message")));
     }
+    ledger.transport.iter().for_each(|counts| section.add_text(describe_transport(counts)));
     let (node, node_totals) = &outcome.busiest;
     if total.sent > 0 {
         let (sent, received) = (format_count(node_totals.sent.into()), format_count(node_totals.received.into()));
@@ -72,6 +74,13 @@ pub(super) fn section(run: &RunReport<'_>) -> Section {
     add_disk_costs(&mut section, outcome);
     run.diagnoses().iter().for_each(|diagnosis| section.add_fact(diagnosis.fact()));
     section
+}
+
+fn describe_transport(counts: &TransportCounts) -> String {
+    let TransportCounts { resent_bytes, timeouts, handshakes, resets, .. } = *counts;
+    let events =
+        [(timeouts, "timeout"), (handshakes, "handshake"), (resets, "reset")].map(|(count, noun)| count_with_noun(count, noun));
+    format!("TCP: {} sent again, {}", format_value(resent_bytes as f64, Unit::Bytes), events.join(", "))
 }
 
 fn add_disk_costs(section: &mut Section, outcome: &Outcome) {
@@ -108,6 +117,8 @@ fn cause_name(cause: DropCause) -> &'static str {
         DropCause::Queue => "queue full",
         DropCause::Inbox => "inbox full",
         DropCause::Corrupt => "corrupt",
+        DropCause::Reset => "reset",
+        DropCause::Cancelled => "cancelled",
     }
 }
 

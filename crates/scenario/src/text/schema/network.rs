@@ -1,13 +1,15 @@
 //! Declares the keys of `[network]` and `[hosts]`.
 
-use super::codecs::{self, Codec, FLAG, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
+use super::codecs::{self, Codec, DURATION, FLAG, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
 use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, section::Section, types};
 use crate::plan::{LinkOptions, NetworkPlan};
 use crate::text::network::{bandwidth_json, check_bursts, parse_bandwidth, parse_packet_bytes};
+use crate::text::transport::{parse_transport, transport_json};
 use quorate_engine::fault::{BurstLoss, Corruption};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Bandwidth, Packets, Reordering, Settings};
+use quorate_engine::transport::{Tcp, Transport};
 
 /// The keys of `[network]`.
 pub const NETWORK: &[Key] = NETWORK_SECTION.keys;
@@ -16,18 +18,25 @@ pub(crate) const NETWORK_SECTION: Section<NetworkPlan, Settings> = section![
         "Which nodes are linked. Default: \"mesh\".").value_or_table(TOPOLOGY),
     defaulted!("routing", types::ROUTING, "fewest-hops",
         "Whether messages to nodes without a direct link take the shortest path or are lost (\"neighbours\").") => .routing,
+    optional("reroute-after", DURATION,
+        "Time after which routes avoid a crashed relay or a cut link, and after which they use it again. Default: never.") => .reroute_after,
+    defaulted!("transport", TRANSPORT, "datagram",
+        "Whether each message travels alone, or in a TCP connection, which repairs loss and keeps the order.").hiding_default() => .link.transport,
+    key("priorities", types::MESSAGE_KINDS,
+        "Kinds of message that go before those that have not begun in a TCP connection, the most urgent first. Default: none."),
     defaulted!("latency", codecs::LATENCY, "1ms", "One-way delay of a message.") => .link.latency,
-    LOSS_KEY => .link.loss, DUPLICATION_KEY => .link.duplication, REORDERING_KEY => .link.reordering,
+    defaulted!("loss", PROBABILITY, 0, "Probability that a message, or a segment of TCP, is lost.") => .link.loss,
+    DUPLICATION_KEY => .link.duplication, REORDERING_KEY => .link.reordering,
     BURSTS_KEY => .link.bursts, CORRUPTION_KEY => .link.corruption,
     optional("bandwidth", LINK_BANDWIDTH,
         "Bandwidth of each link. Every ordered pair of nodes has its own link. Default: unlimited.") => .link.bandwidth,
-    optional("packets", PACKETS, "How to split messages into packets. Headers count as bytes sent. Default: no packets.") => .link.packets,
+    optional("packets", PACKETS, "How to split messages into packets. Headers count as bytes sent. Default: no packets, or with TCP 1,460 B and a header of 40 B.") => .link.packets,
     key("loss-per", types::LOSS_UNIT,
         "Whether `loss`, also that of faults, applies to each message or to each of its `packets`. A message needs all its packets. Default: \"message\"."),
     LINK_BANDWIDTH.key("region-bandwidth",
         "Bandwidth that all messages from one region to another share, for each pair and direction. Default: unlimited."),
     defaulted!("ordered", FLAG, false,
-        "Whether links deliver messages in the order of sending, as TCP does: a late message holds back the later ones.").hiding_default() => settings.ordered_links,
+        "Whether links deliver messages in the order of sending: a late message holds back the later ones. Links with TCP always do.").hiding_default() => settings.ordered_links,
     key("delay-by-kind", types::table("{ append = \"10ms\" }"),
         "A latency that each link between nodes adds to its own for a kind of message. Default: none.")
     .with_shape(ValueShape::Names),
@@ -64,6 +73,28 @@ const PACKETS: Codec<Packets> = record!("{ payload = \"1460B\", header = \"40B\"
     header_bytes: required("header", codec(types::BYTES, |value| parse_packet_bytes(value, 0), bytes_json), "Header size per packet."),
 });
 
+const TRANSPORT: Codec<Transport> = codec(types::TRANSPORT, parse_transport, transport_json).or_table(TRANSPORTS);
+
+pub(crate) const TRANSPORTS: &[Key] = &[
+    key("datagram", types::table("no options"), "Each message travels alone, and may be lost, duplicated or overtaken.").table(&[]),
+    key("tcp", types::table("{ initial-window = 20 }"), "Each pair of nodes, and each client and replica, has a TCP connection.").table(TCP.keys),
+];
+
+const SIZE: Codec<u64> = codec(types::BYTES, |value| parse_packet_bytes(value, 1).map(u64::from), bytes_json);
+
+pub(crate) const TCP: Section<Tcp> = section![
+    defaulted!("initial-window", integer!(1_u32..=1_000_000), 10, "Congestion window of a new connection, in segments.") => .initial_window,
+    defaulted!("max-window", SIZE, "4MiB", "Most bytes in flight on a connection.") => .max_window_bytes,
+    defaulted!("connections", types::OPENING, "open",
+        "Whether connections are open at the start, or each is opened by its first message. After a reset, it always is.") => .opening,
+    defaulted!("handshakes", integer!(1_u32..=10), 1, "Round trips that opening a connection takes: 2 with TLS 1.3, and 3 with TLS 1.2.") => .handshakes,
+    defaulted!("idle-reset", FLAG, true, "Whether the window of an idle connection shrinks back to the initial one, as in Linux.") => .resets_when_idle,
+    defaulted!("sharing", types::SHARING, "fair",
+        "Whether the connections of a host take turns at its `egress`, or each puts its whole window into one queue.") => .sharing,
+    optional("send-buffer", SIZE,
+        "Most bytes that wait in a connection. A message that does not fit is dropped, unless none waits. Default: unlimited.") => .send_buffer_bytes,
+];
+
 const MATRIX: &[Key] = &[
     key("regions", types::REGION_NAMES, "Regions or zones, in the order of the rows and columns."),
     key("one-way", types::LATENCY_ROWS,
@@ -95,7 +126,8 @@ pub(crate) const LINKS: Section<LinkOptions> = section![
     key("between", types::SET_PAIR, "Links between two sets, in both directions."),
     key("within", types::SET, "Links between nodes of the set."),
     optional("latency", codecs::LATENCY, "One-way delay of a message. Default: inherited.") => .latency,
-    optional("loss", PROBABILITY, "Probability that a message is lost. Default: inherited.") => .loss,
+    optional("transport", TRANSPORT, "Whether messages travel alone or in a TCP connection. Default: inherited.") => .transport,
+    optional("loss", PROBABILITY, "Probability that a message, or a segment of TCP, is lost. Default: inherited.") => .loss,
     optional("duplication", PROBABILITY, "Probability that a message arrives twice. Default: inherited.") => .duplication,
     optional("reordering", REORDERING, "Additional delay of some messages. Default: inherited.") => .reordering,
     optional("bursts", BURSTS, "Burst loss. Default: inherited.") => .bursts,

@@ -4,6 +4,7 @@
 use super::codecs::{Codec, codec, keyword_for};
 use ValueType::{Any, Duration, Flag, Integer, List, Number, NumberOrDuration, OneOf, Pair, Text};
 use quorate_engine::setup::{Routing, StopCondition, TieBreak};
+use quorate_engine::transport::{Opening, Sharing};
 use quorate_engine::{fault::UnsyncedTail, topology::GroupLinks, workload::ReplicaChoice};
 
 /// The type of a key's value.
@@ -102,6 +103,8 @@ choices! {
     STOP_CONDITION: StopCondition = ["duration" => Duration, "converged" => Converged];
     TIE_BREAK: TieBreak = ["permuted" => Permuted, "source" => Source];
     ROUTING: Routing = ["fewest-hops" => FewestHops, "neighbours" => Neighbours];
+    OPENING: Opening = ["open" => AtStart, "on-demand" => OnDemand];
+    SHARING: Sharing = ["fair" => Fair, "fifo" => Fifo];
     GROUP_LINKS: GroupLinks = ["mesh" => Mesh, "star" => Star];
     TAIL: UnsyncedTail = ["lost" => Lost, "torn" => Torn];
     REPLICA_CHOICE: ReplicaChoice = ["home" => Home, "any" => Random, "turn" => RoundRobin, "sticky" => Sticky];
@@ -214,6 +217,8 @@ types! {
     BANDWIDTH = one_of![RATE, table("{ rate = \"10MB/s\", queue = \"64KB\" }")];
     EGRESS = one_of![RATE, table("{ rate = \"125MB/s\", queue = \"1MB\" }")];
     OVERFLOW = one_of![word!("shed"), word!("crash"), table("{ crash = { restart-after = \"2s\" } }")];
+    TRANSPORT = one_of![word!("datagram"), word!("tcp"), table("{ tcp = { initial-window = 20 } }")];
+    MESSAGE_KINDS = plain("[\"heartbeat\", …]", List(&Text));
     INTEGERS = plain("[3, 5, …]", List(&Integer));
     WRITTEN_KEY = one_of![INTEGER, INTEGERS, word!("fresh")];
     ACCESSED_KEY = one_of![INTEGER, INTEGERS, word!("added")];

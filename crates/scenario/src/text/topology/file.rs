@@ -108,15 +108,7 @@ fn link_entries(graph: &Graph, node_count: u32, warnings: &mut Vec<Diagnostic>) 
 }
 
 fn link_entry(ends: LinkSelection, values: EdgeValues) -> Option<LinkEntry> {
-    let options = LinkOptions {
-        latency: values.latency.map(|ns| Distribution::Constant { ns }),
-        loss: values.loss,
-        duplication: None,
-        reordering: None,
-        bursts: None,
-        corruption: None,
-        packets: None,
-        bandwidth: None,
-    };
+    let latency = values.latency.map(|ns| Distribution::Constant { ns });
+    let options = LinkOptions { latency, loss: values.loss, ..LinkOptions::default() };
     (values != EdgeValues::default()).then(|| LinkEntry { name: DEFAULT_CLASS.to_string(), ends, options })
 }

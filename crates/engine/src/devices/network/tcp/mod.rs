@@ -1,0 +1,255 @@
+//! TCP, at the level of *flights*: bytes that a connection sends back to back. A flight passes the queues of its path as one
+//! burst, and gets one acknowledgement for each *run* of segments that arrive together. So the events of a transfer grow with its
+//! round trips and losses, and not with its segments.
+//!
+//! The fate of a flight is drawn when it is sent, or when it reaches an inbound queue. Both ends learn of it at once, each with the
+//! time at which it takes effect. A message that fits the window therefore costs one event, its delivery. If a partition has begun
+//! by then, the delivery is revoked, and the bytes count as lost.
+//!
+//! Each direction has its own connection. Nothing here knows the content of a message: the world keeps that as a *parcel*, and
+//! learns what becomes of it from [`Notice`]s. `docs/tcp.md` describes the model for users.
+
+mod bill;
+mod connection;
+mod flight;
+mod lifetime;
+mod path;
+mod ranges;
+mod sender;
+mod stream;
+mod table;
+mod transit;
+mod window;
+
+use super::Links;
+use crate::base::collections::HashSet;
+use crate::base::id::NodeId;
+use crate::base::link::{DropCause, Endpoints};
+use crate::base::meter::InboundQueue;
+use crate::base::time::Time;
+use crate::config::partitions::Partitions;
+use crate::config::script::ActiveScript;
+use crate::config::transport::TransportCounts;
+pub(crate) use bill::Bill;
+use bill::WaitClocks;
+use connection::Phase;
+use flight::{Flight, FlightId};
+pub(crate) use path::Path;
+use slab::Slab;
+use stream::Entry;
+pub(crate) use stream::{ParcelId, Write};
+use table::{ConnectionId, Table};
+
+/// All connections of a run.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Connections {
+    table: Table,
+    /// The flights on their way to an inbound queue.
+    queued_flights: Slab<(Flight, InboundQueue)>,
+    /// Never iterated.
+    down: HashSet<NodeId>,
+    keeps_bills: bool,
+    pub(crate) counts: TransportCounts,
+    /// The owner must take these after each call of a [`Transport`].
+    pub(crate) notices: Vec<Notice>,
+}
+
+/// An event that the connections have asked for. It may have become stale.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) enum ConnectionEvent {
+    /// An acknowledgement, a timeout, a turn or a step of the handshake is due.
+    Wake(ConnectionId),
+    /// The flight reaches an inbound queue.
+    FlightQueues(FlightId),
+    /// The next message of a connection arrives.
+    Delivery(ConnectionId, ParcelId),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Notice {
+    Schedule(Time, ConnectionEvent),
+    /// The message arrives now. Only a [`ConnectionEvent::Delivery`] gives this notice, and at most once.
+    Delivered(Ended),
+    /// The receiver is down, and has refused the connection. The message arrives there to be dropped.
+    Refused(Ended),
+    Dropped(Ended, DropCause),
+    /// A partition between these nodes has begun to delay so many messages.
+    Held(Endpoints, u64),
+    /// The connection has timed out. Nothing that it has sent since this time was acknowledged.
+    Stalled(Endpoints, Time),
+    Resumed(Endpoints, Time),
+}
+
+/// A message that has left its connection.
+#[derive(Clone, Debug)]
+pub(crate) struct Ended {
+    pub(crate) parcel: ParcelId,
+    /// `None` unless the connections keep bills.
+    pub(crate) bill: Option<Box<Bill>>,
+}
+
+impl Ended {
+    fn abandoned(mut entry: Entry, now: Time, clocks: WaitClocks) -> Ended {
+        entry.bill.iter_mut().for_each(|bill| bill.abandon(now, clocks));
+        Ended { parcel: entry.write.parcel, bill: entry.bill }
+    }
+}
+
+impl Connections {
+    pub(crate) fn keep_bills(&mut self) {
+        self.keeps_bills = true;
+    }
+
+    pub(crate) fn restart(&mut self, node: NodeId) {
+        self.down.remove(&node);
+    }
+}
+
+/// The connections at one instant, with the parts of the world that they use.
+pub(crate) struct Transport<'w> {
+    pub(crate) now: Time,
+    pub(crate) connections: &'w mut Connections,
+    pub(crate) links: &'w mut Links,
+    pub(crate) partitions: &'w Partitions,
+    /// Its fates on a link with TCP are those of segments.
+    pub(crate) script: Option<&'w mut ActiveScript>,
+}
+
+impl Transport<'_> {
+    /// Adds a message to the connection of a path with TCP.
+    pub(crate) fn write(&mut self, path: Path, mut write: Write) {
+        self.connections.table.sweep_if_grown(self.now);
+        let id = self.connections.table.find_or_add(self.links, path);
+        self.catch_up(id);
+        let connection = self.connections.table.at(id);
+        write.bytes = write.bytes.max(1);
+        let bill = self.connections.keeps_bills.then(|| Box::new(Bill::new(self.now, connection.clocks)));
+        let unsent_bytes = connection.stream.unsent_bytes();
+        if unsent_bytes == 0 {
+            connection.draw = write.draw;
+            if connection.tcp.resets_when_idle {
+                connection.sender.decay_if_idle(self.now);
+            }
+        } else if connection.tcp.send_buffer_bytes.is_some_and(|capacity| unsent_bytes.saturating_add(write.bytes) > capacity) {
+            self.connections.notices.push(Notice::Dropped(Ended { parcel: write.parcel, bill }, DropCause::Queue));
+            return self.proceed(id);
+        }
+        connection.stream.push(write, bill);
+        self.hold_if_blocked(id, path);
+        self.proceed(id);
+    }
+
+    /// Drops the first message between these nodes that `is_chosen` and has not begun.
+    pub(crate) fn cancel(&mut self, endpoints: Endpoints, is_chosen: &dyn Fn(ParcelId) -> bool) {
+        let Some(id) = self.connections.table.find(endpoints) else { return };
+        self.catch_up(id);
+        let connection = self.connections.table.at(id);
+        if let Some(entry) = connection.stream.cancel(is_chosen) {
+            self.connections.counts.cancelled_bytes += connection.segments.bytes(entry.write.bytes);
+            self.connections
+                .notices
+                .push(Notice::Dropped(Ended::abandoned(entry, self.now, connection.clocks), DropCause::Cancelled));
+        }
+        self.proceed(id);
+    }
+
+    pub(crate) fn handle(&mut self, event: ConnectionEvent) {
+        match event {
+            ConnectionEvent::Wake(id) => self.wake(id),
+            ConnectionEvent::FlightQueues(index) => self.enter_inbound_queue(index),
+            ConnectionEvent::Delivery(id, parcel) => self.deliver(id, parcel),
+        }
+    }
+
+    fn wake(&mut self, id: ConnectionId) {
+        if self.connections.table.get(id).is_some_and(|connection| connection.wakes_at == self.now) {
+            self.connections.table.at(id).wakes_at = Time::NEVER;
+            self.catch_up(id);
+            self.proceed(id);
+        }
+    }
+
+    fn deliver(&mut self, id: ConnectionId, parcel: ParcelId) {
+        let next = self.connections.table.get(id).and_then(|connection| connection.stream.next_complete());
+        if next.is_none_or(|entry| entry.write.parcel != parcel || entry.arrival != self.now) {
+            return;
+        }
+        let connection = self.connections.table.at(id);
+        connection.has_delivery = false;
+        if connection.path.blocked_leg(self.partitions).is_some() {
+            return self.revoke_deliveries(id);
+        }
+        let bill = connection.stream.pop_complete().bill;
+        self.connections.notices.push(Notice::Delivered(Ended { parcel, bill }));
+        self.schedule_delivery(id);
+    }
+
+    /// A partition has begun while the connection's complete messages were in flight.
+    #[cold]
+    fn revoke_deliveries(&mut self, id: ConnectionId) {
+        self.catch_up(id);
+        let connection = self.connections.table.at(id);
+        let (path, phase) = (connection.path, connection.phase);
+        let bytes = connection.stream.revoke(self.now);
+        connection.sender.revoke(bytes, Time(self.now.0.saturating_sub(self.links.usual_latency(&path))));
+        self.hold_if_blocked(id, path);
+        if phase == Phase::Orphaned {
+            self.drop_messages(id, 0, DropCause::Reset);
+        }
+        self.proceed(id);
+    }
+
+    /// Returns whether a partition blocks `path`, which is the connection's or its reverse. That delays the connection's messages.
+    #[inline]
+    fn hold_if_blocked(&mut self, id: ConnectionId, path: Path) -> bool {
+        let Some(leg) = path.blocked_leg(self.partitions) else { return false };
+        let count = self.connections.table.at(id).stream.hold();
+        self.connections.notices.push(Notice::Held(leg, count));
+        true
+    }
+
+    /// Brings a connection up to now. No event was scheduled for an earlier acknowledgement, so nothing has waited for it.
+    #[inline]
+    fn catch_up(&mut self, id: ConnectionId) {
+        let connection = self.connections.table.at(id);
+        if self.connections.keeps_bills {
+            connection.advance_clocks(self.now);
+        }
+        while self.now > Time::ZERO && connection.sender.receive_ack(Time(self.now.0 - 1)) {}
+    }
+
+    /// Does all that is due now, and schedules the connection's next events.
+    fn proceed(&mut self, id: ConnectionId) {
+        if self.connections.table.at(id).phase != Phase::Open {
+            self.advance_handshake(id);
+        }
+        while self.connections.table.at(id).phase == Phase::Open {
+            self.send_flights(id);
+            let sender = &mut self.connections.table.at(id).sender;
+            if sender.receive_ack(self.now) {
+                continue;
+            }
+            let Some(sent_at) = sender.time_out(self.now) else { break };
+            if self.note_timeout(id, sent_at) {
+                self.give_up(id);
+            }
+        }
+        self.schedule_delivery(id);
+        let connection = self.connections.table.at(id);
+        let next_event = connection.next_event(self.now);
+        if next_event < connection.wakes_at {
+            connection.wakes_at = next_event;
+            self.connections.notices.push(Notice::Schedule(next_event, ConnectionEvent::Wake(id)));
+        }
+    }
+
+    /// Only the next message has an event, so nothing can overtake it.
+    #[inline]
+    fn schedule_delivery(&mut self, id: ConnectionId) {
+        let connection = self.connections.table.at(id);
+        if let Some(entry) = connection.stream.next_complete().filter(|_| !connection.has_delivery) {
+            self.connections.notices.push(Notice::Schedule(entry.arrival, ConnectionEvent::Delivery(id, entry.write.parcel)));
+            connection.has_delivery = true;
+        }
+    }
+}
