@@ -195,7 +195,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     fn progress(&self, popped_count: u64) -> Progress {
         Progress {
             at: self.world.now,
-            scheduled_count: popped_count + self.world.schedule.len() as u64,
+            scheduled_count: popped_count + self.pending() as u64,
             operation_count: self.world.operations.outcomes.len() as u64,
         }
     }
@@ -405,7 +405,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
     /// The number of events in the queue, and of messages in TCP connections.
     pub fn pending(&self) -> usize {
-        self.world.schedule.len() + self.world.parcel_count()
+        self.world.schedule.len() + self.world.unscheduled_parcel_count()
     }
 
     /// The memory allocated for nodes and pending events, in bytes.
@@ -450,6 +450,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
         links.dead_links = crate::config::cuts::dead_links(&world.run.network, world.run.nodes);
         let end_of_run = if end == Time::NEVER { Time(world.run.duration) } else { world.now };
+        world.finish_connections();
         let event_answers = world.finish_gathering();
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
@@ -458,7 +459,6 @@ impl<A: Actor> Simulation<A, Ledger> {
         let lags = world.convergence.lags();
         let samples = world.finish_sampling(end.min(Time(world.run.duration)));
         let headlines = world.finish_headlines(end_of_run, end == Time::NEVER);
-        world.observer.transport = world.transport_counts();
         let digest = self.digest();
         let mut world = self.world;
         // The remaining events will not happen. Free their memory.

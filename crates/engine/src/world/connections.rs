@@ -11,9 +11,10 @@ use crate::base::message::MessageKind;
 use crate::base::queue::Key;
 use crate::base::time::Time;
 use crate::config::script::Fate;
-use crate::config::setup::Setup;
-use crate::config::transport::TransportCounts;
-use crate::devices::network::tcp::{Bill, ConnectionEvent, Connections, Ended, Notice, ParcelId, Path, Transport, Write};
+use crate::config::setup::{NetworkChange, OverflowPolicy, Setup};
+use crate::devices::network::tcp::{
+    Bill, ConnectionEvent, Connections, Ended, Notice, ParcelId, Path, SmallMessage, Transport, Write,
+};
 use crate::measure::ledger::Observer;
 use crate::protocol::actor::Actor;
 use crate::protocol::wait_causes::Delay;
@@ -31,8 +32,10 @@ pub(super) struct TcpState<M> {
     parcels: Slab<Parcel<M>>,
     /// The names of [`Settings::priorities`](crate::setup::Settings::priorities), as indices of kinds.
     urgent_kinds: Vec<usize>,
-    /// The sequence number of the connections' next event.
-    next_sequence: u32,
+    /// The deliveries in the event queue.
+    delivery_count: usize,
+    /// No fault begins or ends before this time, as far as it is still ahead. `None` if that is never certain.
+    calm_until: Option<Time>,
 }
 
 #[derive(Clone)]
@@ -81,9 +84,18 @@ impl<M> TcpState<M> {
         };
         run.network.has_tcp().then(|| {
             let urgent_kinds = run.settings.priorities.iter().map(index_of).collect();
-            Box::new(TcpState { connections: Connections::default(), parcels: Slab::new(), urgent_kinds, next_sequence: 0 })
+            let (connections, calm_until) = (Connections::default(), is_predictable(run).then_some(Time::ZERO));
+            Box::new(TcpState { connections, parcels: Slab::new(), urgent_kinds, delivery_count: 0, calm_until })
         })
     }
+}
+
+/// Whether the setup lists the times of all partitions and restarts, and each pair keeps its link.
+fn is_predictable(run: &Setup) -> bool {
+    run.faults.iter().all(|fault| fault.trigger.is_none())
+        && !run.settings.may_add_faults()
+        && run.hosts.iter().all(|hosts| hosts.overflow == OverflowPolicy::Shed)
+        && !run.network.changes.iter().any(|change| matches!(change.change, NetworkChange::Move(..)))
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -101,8 +113,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.recorder.waits(|_| self.tcp.iter_mut().for_each(|tcp| tcp.connections.keep_bills()));
     }
 
-    pub(crate) fn transport_counts(&self) -> Option<TransportCounts> {
-        self.tcp.as_ref().map(|tcp| tcp.connections.counts)
+    /// Completes the ledger. As for a datagram, a latency counts if it is known, even if it ends after the run.
+    pub(crate) fn finish_connections(&mut self) {
+        let Some(tcp) = self.tcp.take() else { return };
+        for (parcel, at) in tcp.connections.complete_messages() {
+            let Parcel { arrival, sending } = &tcp.parcels[parcel as usize];
+            self.record_latency(arrival.key.at(at.0), *sending);
+        }
+        self.observer.ledger_mut().into_iter().for_each(|ledger| ledger.transport = Some(tcp.connections.counts));
     }
 
     /// The messages in connections, in no particular order.
@@ -110,8 +128,27 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.tcp.iter().flat_map(|tcp| &tcp.parcels).map(|(_, parcel)| &parcel.arrival)
     }
 
-    pub(crate) fn parcel_count(&self) -> usize {
-        self.tcp.as_ref().map_or(0, |tcp| tcp.parcels.len())
+    /// The messages in connections that have no event in the queue.
+    pub(crate) fn unscheduled_parcel_count(&self) -> usize {
+        self.tcp.as_ref().map_or(0, |tcp| tcp.parcels.len().saturating_sub(tcp.delivery_count))
+    }
+
+    /// Returns when a message arrives that needs no parcel. `None` if it needs one, because a trace or a script must see it, a fault
+    /// may catch it, or its connection is busy.
+    #[inline]
+    pub(super) fn take_shortcut(&mut self, path: Path, message: SmallMessage) -> Option<Time> {
+        let is_watched = !S::TIMED || self.recorder.is_enabled() || self.active_script.is_some();
+        let is_blocked = || path.blocked_leg(&self.partitions).or(path.reversed().blocked_leg(&self.partitions)).is_some();
+        if is_watched || self.partitions.any_active && is_blocked() {
+            return None;
+        }
+        let tcp = self.tcp.as_deref_mut()?;
+        let calm_until = tcp.calm_until.as_mut()?;
+        if *calm_until < self.now {
+            let next_fault = self.run.faults.get(self.run.faults.partition_point(|fault| fault.at < self.now));
+            *calm_until = next_fault.map_or(Time::NEVER, |fault| fault.at);
+        }
+        tcp.connections.send_small(&self.links, path, message, *calm_until)
     }
 
     /// Reports a message as sent over a path with TCP. The caller must then [`stream`](World::stream) it.
@@ -136,7 +173,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if !S::TIMED {
             return self.schedule.push(key, to, chain, event);
         }
-        let parcels = &mut self.tcp.as_mut().expect("the path has TCP").parcels;
+        let is_plain = write.extra_delay == 0 && !write.loses_first_segment && self.tcp().calm_until.is_some();
+        let small = is_plain.then(|| self.links.draw_small_message(self.now, &path, write.bytes, write.draw)).flatten();
+        if let Some(at) = small.and_then(|small| self.take_shortcut(path, small)) {
+            let Arrival { key, event, .. } =
+                self.time_arrival(Parcel { arrival: Arrival { key, to, chain, event }, sending }, at);
+            return self.schedule.push(key, to, chain, event);
+        }
+        let parcels = &mut self.tcp().parcels;
         let parcel = parcels.insert(Parcel { arrival: Arrival { key, to, chain, event }, sending });
         let parcel = ParcelId::try_from(parcel).expect("memory ends before 2^32 messages");
         self.with_transport(None, |transport, _| transport.write(path, Write { parcel, ..write }));
@@ -163,6 +207,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Returns the message that arrives now, if the event is the delivery of one.
     pub(crate) fn handle_connection_event(&mut self, event: ConnectionEvent) -> Option<Arrival<A::Message>> {
+        self.tcp().delivery_count -= usize::from(matches!(event, ConnectionEvent::Delivery(..)));
         self.with_transport(None, |transport, _| transport.handle(event))
     }
 
@@ -180,7 +225,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn tcp(&mut self) -> &mut TcpState<A::Message> {
-        self.tcp.as_mut().expect("only connections give notices")
+        self.tcp.as_mut().expect("the run has TCP")
     }
 
     /// Returns the message that is delivered, if there is one.
@@ -190,7 +235,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let mut delivered = None;
         for notice in notices.drain(..) {
             match notice {
-                Notice::Schedule(at, event) => self.schedule_connection_event(at, event),
+                Notice::Schedule(at, number, event) => {
+                    let key = Key::new(at.0, CONNECTION_RANK, number);
+                    self.schedule.push_event(key, NodeId(0), Chain::EMPTY, Event::Connection(event));
+                }
+                Notice::ScheduleDelivery(at, parcel, event) => {
+                    self.tcp().delivery_count += 1;
+                    let Arrival { key, to, .. } = self.tcp().parcels[parcel as usize].arrival;
+                    self.schedule.push_event(key.at(at.0), to, Chain::EMPTY, Event::Connection(event));
+                }
                 Notice::Delivered(ended) => delivered = Some(self.take_arrived(ended)),
                 Notice::Refused(ended) => {
                     let Arrival { key, to, chain, event } = self.take_arrived(ended);
@@ -208,19 +261,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         delivered
     }
 
-    fn schedule_connection_event(&mut self, at: Time, event: ConnectionEvent) {
-        let tcp = self.tcp();
-        let key = match event {
-            // A message has the same place among the events of its instant as without TCP.
-            ConnectionEvent::Delivery(_, parcel) => tcp.parcels[parcel as usize].arrival.key.at(at.0),
-            ConnectionEvent::Wake(_) | ConnectionEvent::FlightQueues(_) => {
-                tcp.next_sequence = tcp.next_sequence.wrapping_add(1);
-                Key::new(at.0, CONNECTION_RANK, tcp.next_sequence)
-            }
-        };
-        self.schedule.push_event(key, NodeId(0), Chain::EMPTY, Event::Connection(event));
-    }
-
     /// Removes a parcel, and tells a trace how the message has spent its time.
     #[inline]
     fn take_parcel(&mut self, Ended { parcel, bill }: Ended) -> Parcel<A::Message> {
@@ -234,8 +274,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn take_arrived(&mut self, ended: Ended) -> Arrival<A::Message> {
-        let Parcel { mut arrival, sending } = self.take_parcel(ended);
-        arrival.key = arrival.key.at(self.now.0);
+        let parcel = self.take_parcel(ended);
+        self.time_arrival(parcel, self.now)
+    }
+
+    /// Fixes the time at which a message arrives.
+    #[inline]
+    fn time_arrival(&mut self, Parcel { mut arrival, sending }: Parcel<A::Message>, at: Time) -> Arrival<A::Message> {
+        arrival.key = arrival.key.at(at.0);
         self.record_latency(arrival.key, sending);
         if let DueEvent::Event(Event::HopArrival(number)) = arrival.event {
             self.time_hop(number, arrival.key);

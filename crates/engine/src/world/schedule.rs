@@ -132,20 +132,18 @@ impl<M> Schedule<M> for TimedSchedule<M> {
         let (class, subtype, data) = match event {
             Event::Timer(timer) => (TIMER_CLASS, u32::from(timer), 0),
             Event::Synced(incarnation, upto) => (OTHER_CLASS, 9, u64::from(incarnation) << 32 | u64::from(upto)),
-            Event::RequestArrival(operation, number) => (OTHER_CLASS, 0, pack(operation, number)),
+            Event::RequestArrival(operation, number) => (OTHER_CLASS, 0, pack(operation.0, number)),
             Event::ReplyArrival(number) => (OTHER_CLASS, 1, u64::from(number)),
             Event::Timeout(operation) => (OTHER_CLASS, 2, u64::from(operation.0)),
-            Event::WaitOver(operation, number) => (OTHER_CLASS, 7, pack(operation, number)),
+            Event::WaitOver(operation, number) => (OTHER_CLASS, 7, pack(operation.0, number)),
             Event::NextOperation => (OTHER_CLASS, 8, 0),
             Event::HopArrival(number) => (OTHER_CLASS, HOP_ARRIVAL, number),
             Event::ServiceDone(number) => (OTHER_CLASS, 4, u64::from(number)),
             Event::ClockJump => (OTHER_CLASS, 5, 0),
             Event::DelayedSend(number) => (OTHER_CLASS, 6, number),
-            Event::Connection(ConnectionEvent::Wake(id)) => (OTHER_CLASS, 10, u64::from(id)),
+            Event::Connection(ConnectionEvent::Wake(id, number)) => (OTHER_CLASS, 10, pack(id, number)),
             Event::Connection(ConnectionEvent::FlightQueues(index)) => (OTHER_CLASS, 11, u64::from(index)),
-            Event::Connection(ConnectionEvent::Delivery(id, parcel)) => {
-                (OTHER_CLASS, 12, u64::from(parcel) << 32 | u64::from(id))
-            }
+            Event::Connection(ConnectionEvent::Delivery(id, number)) => (OTHER_CLASS, 12, pack(id, number)),
         };
         let payload = self.event_data.put(data);
         self.wheel.push(Entry { key, destination: to.0, tag: Tag::with_low_fields(class, subtype, chain.to_bits()), payload });
@@ -180,8 +178,8 @@ pub(crate) fn chain_of(tag: Tag) -> Chain {
     }
 }
 
-fn pack(operation: OpId, number: u32) -> u64 {
-    u64::from(number) << 32 | u64::from(operation.0)
+fn pack(low: u32, high: u32) -> u64 {
+    u64::from(high) << 32 | u64::from(low)
 }
 
 impl<M> TimedSchedule<M> {
@@ -225,7 +223,7 @@ impl<M> TimedSchedule<M> {
             (_, 5) => Event::ClockJump,
             (_, 6) => Event::DelayedSend(data),
             (_, 7) => Event::WaitOver(OpId(data as u32), (data >> 32) as u32),
-            (_, 10) => Event::Connection(ConnectionEvent::Wake(data as u32)),
+            (_, 10) => Event::Connection(ConnectionEvent::Wake(data as u32, (data >> 32) as u32)),
             (_, 11) => Event::Connection(ConnectionEvent::FlightQueues(data as u32)),
             (_, 12) => Event::Connection(ConnectionEvent::Delivery(data as u32, (data >> 32) as u32)),
             _ => Event::NextOperation,

@@ -83,6 +83,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if to == from {
             return self.send_loopback(from, chain, message);
         }
+        let message = if self.tcp.is_some() { self.stream_fast(from, to, chain, message) } else { Some(message) };
+        let Some(message) = message else { return };
         assert!(to.index() < self.nodes.len(), "{from} sent a message to {to}, but there are only {} replicas", self.nodes.len());
         if !self.byzantine.twins.contains(from) || self.admit_twin_message(from, Side::Original, to, &message) {
             self.send_after_signing(from, to, chain, message);

@@ -55,6 +55,9 @@ pub(crate) struct Links {
     fast_path: Option<FastPath>,
     /// Holds the value of `fast_path` while that path is disabled; see [`Links::inspect_every_message`].
     disabled_fast_path: Option<FastPath>,
+    /// Takes the place of `fast_path` if the links have TCP.
+    streamed_fast_path: Option<FastPath>,
+    inspects_messages: bool,
     /// One entry for each link definition in the setup.
     kinds: Arc<[LinkKind]>,
     client_delay: Option<Sampler>,
@@ -143,12 +146,17 @@ impl Links {
         let fast_path = match &kinds[..] {
             _ if !value_size.is_default() || has_recorded_sizes || !kind_delays.is_empty() => None,
             _ if !network.shared_links.is_empty() || run.hosts.iter().any(setup::HostGroup::limits_transfers) => None,
-            [only] if graph.is_none() && !queues.has_interfaces() && !order.covers(LinkClass::FIRST) => only.fast_path(),
+            [only] if graph.is_none() && !queues.has_interfaces() && (only.tcp.is_some() || !order.covers(LinkClass::FIRST)) => {
+                only.fast_path()
+            }
             _ => None,
         };
+        let (streamed_fast_path, fast_path) = if network.has_tcp() { (fast_path, None) } else { (None, fast_path) };
         Ok(Links {
             fast_path,
             disabled_fast_path: None,
+            streamed_fast_path,
+            inspects_messages: false,
             kinds,
             client_delay: network.client_latency.as_ref().map(RandomDuration::sampler),
             client_median: network.client_latency.as_ref().map_or(0, |latency| latency.distribution().median()),
@@ -192,6 +200,11 @@ impl Links {
     #[inline]
     pub(crate) fn fast_path(&self) -> Option<&FastPath> {
         self.fast_path.as_ref()
+    }
+
+    #[inline]
+    pub(crate) fn streamed_fast_path(&self) -> Option<&FastPath> {
+        self.streamed_fast_path.as_ref().filter(|_| !self.inspects_messages)
     }
 
     /// The neighbours of a replica in ascending order; `None` if all replicas are linked.
@@ -406,7 +419,7 @@ impl Links {
 
     /// While inspection is `enabled`, every message takes the slow path. Turning inspection off restores the fast path.
     pub(crate) fn inspect_every_message(&mut self, enabled: bool) {
-        if enabled != self.disabled_fast_path.is_some() {
+        if enabled != std::mem::replace(&mut self.inspects_messages, enabled) {
             std::mem::swap(&mut self.fast_path, &mut self.disabled_fast_path);
         }
     }
@@ -441,12 +454,17 @@ impl Links {
 impl LinkKind {
     /// The size of a full packet. A link without packets still passes a long message on before its end has come.
     fn packet_bytes(&self) -> u64 {
-        self.packets.unwrap_or(Packets::ETHERNET).full_bytes()
+        self.segments().full_bytes()
+    }
+
+    #[inline]
+    fn segments(&self) -> Packets {
+        self.packets.unwrap_or(Packets::ETHERNET)
     }
 
     fn fast_path(&self) -> Option<FastPath> {
         let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
-        let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none() && self.tcp.is_none();
+        let is_eligible = !self.rules.has_bursts() && self.bandwidth.is_none() && (self.packets.is_none() || self.tcp.is_some());
         is_eligible.then(|| FastPath { latency: self.delay.clone(), rules })
     }
 }

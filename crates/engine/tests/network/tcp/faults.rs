@@ -77,10 +77,17 @@ fn a_long_silence_resets_a_connection() {
 
 #[test]
 fn a_crashed_receiver_resets_and_refuses_connections() {
-    let results = pair(outage(1, 1_010, 2_000), &[1_000, 1_500, 2_500]).run();
-    assert_eq!(results.arrivals(), [(2, 2_650.0)]);
-    assert_eq!([DropCause::Reset, DropCause::Down].map(|cause| count_dropped(&results.0, cause)), [1, 1]);
-    assert_eq!((results.counts().resets, results.counts().handshakes), (2, 1));
+    // The first message is in flight at the crash. It finds the receiver down, or without its connection.
+    for (restart_ms, dropped) in [(2_000, [0, 2]), (1_020, [1, 1])] {
+        let mut experiment = pair(outage(1, 1_010, restart_ms), &[1_000]);
+        experiment.setup.faults.extend(outage(1, 2_100, 2_400));
+        experiment.send(2_200, (0, 1), 100);
+        experiment.send(2_500, (0, 1), 100);
+        let results = experiment.run();
+        assert_eq!(results.arrivals(), [(2, 2_650.0)]);
+        assert_eq!([DropCause::Reset, DropCause::Down].map(|cause| count_dropped(&results.0, cause)), dropped);
+        assert_eq!((results.counts().resets, results.counts().handshakes), (1 + dropped[0], 1));
+    }
 }
 
 #[test]
@@ -124,9 +131,10 @@ fn random_experiment(seed: u64) -> Experiment {
     };
     let mut experiment = Experiment::new(3, 0.0, tcp);
     experiment.setup.seed = seed;
+    let has_limits = below(2) == 0;
     let bandwidths = [(); 7].map(|()| {
         let queue_bytes = (below(2) == 0).then(|| 3_000 + below(50_000));
-        (below(2) == 0).then(|| Bandwidth { queue_bytes, ..mbit(1.0 + below(50) as f64) })
+        (has_limits && below(2) == 0).then(|| Bandwidth { queue_bytes, ..mbit(1.0 + below(50) as f64) })
     });
     for node in 0..3 {
         experiment = experiment.with_host(node, bandwidths[node as usize], bandwidths[node as usize + 3]);
@@ -149,10 +157,11 @@ fn random_experiment(seed: u64) -> Experiment {
     }
     experiment.setup.faults.sort_by_key(|fault| fault.at);
     let mut at_ms = 0;
+    let sizes_max = [[200, 5_000, 60_000], [200, 1_400, 1_500]][below(2) as usize];
     for _ in 0..40 {
         at_ms += below(2) * below(200);
         let from = below(3) as u32;
-        let bytes_max = [200, 5_000, 60_000][below(3) as usize];
+        let bytes_max = sizes_max[below(3) as usize];
         experiment.send(at_ms, (from, (from + 1 + below(2) as u32) % 3), below(bytes_max));
     }
     experiment
@@ -197,7 +206,9 @@ fn tracing_recording_and_following_the_script_change_nothing() {
         let mut experiment = random_experiment(seed);
         let plain = experiment.run();
         let (traced, trace) = trace(&experiment);
+        // A traced message never takes the shortcut.
         assert_eq!(traced.0.outcome.digest, plain.0.outcome.digest, "seed {seed}");
+        assert_eq!(traced.0.outcome.ledger, plain.0.outcome.ledger, "seed {seed}");
         let graph = trace.wait_graph().unwrap();
         assert!(graph.steps.iter().all(|step| graph.step(step.previous).at <= step.at), "seed {seed}");
         experiment.setup.records = true;

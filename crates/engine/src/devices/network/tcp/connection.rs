@@ -1,5 +1,6 @@
 //! The state of one direction of a connection.
 
+use super::EventNumber;
 use super::bill::WaitClocks;
 use super::flight::FlightId;
 use super::path::Path;
@@ -32,7 +33,7 @@ pub(super) enum Phase {
         at: Time,
     },
     Open,
-    /// The connection was reset. It sends nothing, but messages that had left a crashed sender may still arrive.
+    /// The connection was reset. It sends nothing, but may still have messages in flight.
     Orphaned,
 }
 
@@ -79,10 +80,12 @@ pub(super) struct Connection {
     pub(super) last_departure: Time,
     /// The flights that have an inbound queue ahead of them.
     pub(super) queued_flight_count: u32,
-    /// When the scheduled wake-up is due; [`Time::NEVER`] without one.
-    pub(super) wakes_at: Time,
-    /// Whether the delivery of the next complete message is scheduled.
-    pub(super) has_delivery: bool,
+    /// The time and the number of the scheduled wake-up.
+    pub(super) wake: Option<(Time, EventNumber)>,
+    /// The number of the scheduled delivery of the next complete message.
+    pub(super) delivery: Option<EventNumber>,
+    /// Whether the receiver has crashed. What is in flight is then lost when it arrives.
+    pub(super) has_lost_receiver: bool,
     /// Set from a timeout until something is acknowledged: when the unanswered segment was sent.
     pub(super) stalled_since: Option<Time>,
     pub(super) clocks: WaitClocks,
@@ -113,8 +116,9 @@ impl Connection {
             approaching: VecDeque::new(),
             last_departure: Time::ZERO,
             queued_flight_count: 0,
-            wakes_at: Time::NEVER,
-            has_delivery: false,
+            wake: None,
+            delivery: None,
+            has_lost_receiver: false,
             stalled_since: None,
             clocks: WaitClocks::default(),
             clocks_read_at: Time::ZERO,

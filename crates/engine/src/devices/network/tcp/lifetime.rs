@@ -114,7 +114,9 @@ impl Transport<'_> {
             self.catch_up(id);
             let connection = self.connections.table.at(id);
             if connection.path.endpoints.1 == node {
-                self.reset(id, 0, DropCause::Reset);
+                connection.has_lost_receiver = true;
+                let complete_count = connection.stream.complete_count();
+                self.reset(id, complete_count, DropCause::Reset);
             } else if connection.phase != Phase::Orphaned {
                 // What has left still arrives, unless it waits for a retransmission.
                 let departed_count = connection.stream.departed_count(self.now);
@@ -151,7 +153,7 @@ impl Transport<'_> {
         let count_before = notices.len();
         let dropped = |entry: Entry| Notice::Dropped(Ended::abandoned(entry, self.now, clocks), cause);
         notices.extend(connection.stream.truncate(kept_count).map(dropped));
-        connection.has_delivery &= connection.stream.complete_count() > 0;
+        connection.delivery.take_if(|_| connection.stream.complete_count() == 0);
         notices.len() > count_before
     }
 }

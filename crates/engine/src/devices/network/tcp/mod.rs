@@ -16,6 +16,7 @@ mod lifetime;
 mod path;
 mod ranges;
 mod sender;
+mod shortcut;
 mod stream;
 mod table;
 mod transit;
@@ -35,6 +36,7 @@ use bill::WaitClocks;
 use connection::Phase;
 use flight::{Flight, FlightId};
 pub(crate) use path::Path;
+pub(crate) use shortcut::SmallMessage;
 use slab::Slab;
 use stream::Entry;
 pub(crate) use stream::{ParcelId, Write};
@@ -49,25 +51,32 @@ pub(crate) struct Connections {
     /// Never iterated.
     down: HashSet<NodeId>,
     keeps_bills: bool,
+    event_count: EventNumber,
     pub(crate) counts: TransportCounts,
     /// The owner must take these after each call of a [`Transport`].
     pub(crate) notices: Vec<Notice>,
 }
 
-/// An event that the connections have asked for. It may have become stale.
+/// Counts the events of all connections, and wraps around.
+pub(crate) type EventNumber = u32;
+
+/// An event that the connections have asked for. It is stale unless its connection still expects its number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum ConnectionEvent {
     /// An acknowledgement, a timeout, a turn or a step of the handshake is due.
-    Wake(ConnectionId),
+    Wake(ConnectionId, EventNumber),
     /// The flight reaches an inbound queue.
     FlightQueues(FlightId),
     /// The next message of a connection arrives.
-    Delivery(ConnectionId, ParcelId),
+    Delivery(ConnectionId, EventNumber),
 }
 
 #[derive(Clone, Debug)]
 pub(crate) enum Notice {
-    Schedule(Time, ConnectionEvent),
+    /// Such events must happen in the order of their numbers, after all others of their instant.
+    Schedule(Time, EventNumber, ConnectionEvent),
+    /// The event must take the place of the message among those of its instant.
+    ScheduleDelivery(Time, ParcelId, ConnectionEvent),
     /// The message arrives now. Only a [`ConnectionEvent::Delivery`] gives this notice, and at most once.
     Delivered(Ended),
     /// The receiver is down, and has refused the connection. The message arrives there to be dropped.
@@ -102,6 +111,16 @@ impl Connections {
 
     pub(crate) fn restart(&mut self, node: NodeId) {
         self.down.remove(&node);
+    }
+
+    /// The messages whose times of arrival are known, with those.
+    pub(crate) fn complete_messages(&self) -> impl Iterator<Item = (ParcelId, Time)> {
+        self.table.iter().flat_map(|connection| connection.stream.complete()).map(|entry| (entry.write.parcel, entry.arrival))
+    }
+
+    fn take_event_number(&mut self) -> EventNumber {
+        self.event_count = self.event_count.wrapping_add(1);
+        self.event_count
     }
 }
 
@@ -155,32 +174,37 @@ impl Transport<'_> {
 
     pub(crate) fn handle(&mut self, event: ConnectionEvent) {
         match event {
-            ConnectionEvent::Wake(id) => self.wake(id),
+            ConnectionEvent::Wake(id, number) => self.wake(id, number),
             ConnectionEvent::FlightQueues(index) => self.enter_inbound_queue(index),
-            ConnectionEvent::Delivery(id, parcel) => self.deliver(id, parcel),
+            ConnectionEvent::Delivery(id, number) => self.deliver(id, number),
         }
     }
 
-    fn wake(&mut self, id: ConnectionId) {
-        if self.connections.table.get(id).is_some_and(|connection| connection.wakes_at == self.now) {
-            self.connections.table.at(id).wakes_at = Time::NEVER;
+    fn wake(&mut self, id: ConnectionId, number: EventNumber) {
+        if self.connections.table.get(id).is_some_and(|connection| connection.wake == Some((self.now, number))) {
+            self.connections.table.at(id).wake = None;
             self.catch_up(id);
             self.proceed(id);
         }
     }
 
-    fn deliver(&mut self, id: ConnectionId, parcel: ParcelId) {
-        let next = self.connections.table.get(id).and_then(|connection| connection.stream.next_complete());
-        if next.is_none_or(|entry| entry.write.parcel != parcel || entry.arrival != self.now) {
+    fn deliver(&mut self, id: ConnectionId, number: EventNumber) {
+        if self.connections.table.get(id).is_none_or(|connection| connection.delivery != Some(number)) {
             return;
         }
         let connection = self.connections.table.at(id);
-        connection.has_delivery = false;
+        connection.delivery = None;
         if connection.path.blocked_leg(self.partitions).is_some() {
             return self.revoke_deliveries(id);
         }
-        let bill = connection.stream.pop_complete().bill;
-        self.connections.notices.push(Notice::Delivered(Ended { parcel, bill }));
+        // A receiver that is still down drops the message itself.
+        if connection.has_lost_receiver && !self.connections.down.contains(&connection.path.endpoints.1) {
+            self.drop_messages(id, 0, DropCause::Reset);
+            self.connections.counts.resets += 1;
+            return;
+        }
+        let Entry { write, bill, .. } = connection.stream.pop_complete();
+        self.connections.notices.push(Notice::Delivered(Ended { parcel: write.parcel, bill }));
         self.schedule_delivery(id);
     }
 
@@ -208,14 +232,14 @@ impl Transport<'_> {
         true
     }
 
-    /// Brings a connection up to now. No event was scheduled for an earlier acknowledgement, so nothing has waited for it.
+    /// Brings a connection up to now.
     #[inline]
     fn catch_up(&mut self, id: ConnectionId) {
         let connection = self.connections.table.at(id);
         if self.connections.keeps_bills {
             connection.advance_clocks(self.now);
         }
-        while self.now > Time::ZERO && connection.sender.receive_ack(Time(self.now.0 - 1)) {}
+        connection.sender.receive_earlier_acks(self.now);
     }
 
     /// Does all that is due now, and schedules the connection's next events.
@@ -237,9 +261,10 @@ impl Transport<'_> {
         self.schedule_delivery(id);
         let connection = self.connections.table.at(id);
         let next_event = connection.next_event(self.now);
-        if next_event < connection.wakes_at {
-            connection.wakes_at = next_event;
-            self.connections.notices.push(Notice::Schedule(next_event, ConnectionEvent::Wake(id)));
+        if next_event < connection.wake.map_or(Time::NEVER, |(at, _)| at) {
+            let number = self.connections.take_event_number();
+            self.connections.table.at(id).wake = Some((next_event, number));
+            self.connections.notices.push(Notice::Schedule(next_event, number, ConnectionEvent::Wake(id, number)));
         }
     }
 
@@ -247,9 +272,10 @@ impl Transport<'_> {
     #[inline]
     fn schedule_delivery(&mut self, id: ConnectionId) {
         let connection = self.connections.table.at(id);
-        if let Some(entry) = connection.stream.next_complete().filter(|_| !connection.has_delivery) {
-            self.connections.notices.push(Notice::Schedule(entry.arrival, ConnectionEvent::Delivery(id, entry.write.parcel)));
-            connection.has_delivery = true;
-        }
+        let Some(entry) = connection.stream.next_complete().filter(|_| connection.delivery.is_none()) else { return };
+        let (arrival, parcel) = (entry.arrival, entry.write.parcel);
+        let number = self.connections.take_event_number();
+        self.connections.table.at(id).delivery = Some(number);
+        self.connections.notices.push(Notice::ScheduleDelivery(arrival, parcel, ConnectionEvent::Delivery(id, number)));
     }
 }

@@ -23,10 +23,12 @@ pub(crate) struct Path {
 }
 
 impl Path {
+    #[inline]
     pub(crate) fn between_replicas(endpoints: Endpoints) -> Path {
         Path { endpoints, link: Some(endpoints), client: None }
     }
 
+    #[inline]
     pub(crate) fn reversed(self) -> Path {
         let swap = |(from, to)| (to, from);
         Path { endpoints: swap(self.endpoints), link: self.link.map(swap), ..self }
@@ -44,19 +46,23 @@ impl Path {
 
 impl Links {
     /// The definition of the path's link. The first one also applies between a client and its home.
-    #[inline]
+    #[inline(always)]
     pub(in crate::devices::network) fn kind_on(&self, path: &Path) -> &LinkKind {
-        path.link.map_or(&self.kinds[0], |(from, to)| self.kind(from, to))
+        match path.link {
+            Some((from, to)) if self.kinds.len() > 1 => self.kind(from, to),
+            _ => &self.kinds[0],
+        }
     }
 
     /// `None` if the path carries datagrams.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn tcp_on(&self, path: &Path) -> Option<&Tcp> {
         self.kind_on(path).tcp.as_ref()
     }
 
+    #[inline(always)]
     pub(crate) fn segments_on(&self, path: &Path) -> Packets {
-        self.kind_on(path).packets.unwrap_or(Packets::ETHERNET)
+        self.kind_on(path).segments()
     }
 
     /// The median latency now, without queues. Acknowledgements take exactly this long.

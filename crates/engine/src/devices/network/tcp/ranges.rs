@@ -24,7 +24,14 @@ impl ByteRanges {
         self.0.insert(first, merged);
     }
 
+    #[inline]
     pub(super) fn remove(&mut self, range: Range<u64>) {
+        if !self.is_empty() {
+            self.cut_out(range);
+        }
+    }
+
+    fn cut_out(&mut self, range: Range<u64>) {
         let first = self.0.partition_point(|other| other.end <= range.start);
         let last = self.0.partition_point(|other| other.start < range.end);
         if first == last {

@@ -117,9 +117,10 @@ impl Sender {
         first.saturating_mul(1 << self.backoffs.min(32)).min(TIMEOUT_MAX.max(first))
     }
 
+    #[inline]
     pub(super) fn decay_if_idle(&mut self, now: Time) {
         let idle_time = now.since(self.last_sent_at);
-        if self.in_flight == 0 && idle_time >= self.timeout() {
+        if self.in_flight == 0 && idle_time >= TIMEOUT_MARGIN && self.window.size() > self.window.initial() {
             self.window.decay(idle_time / self.timeout());
         }
     }
@@ -162,13 +163,32 @@ impl Sender {
         self.to_resend.remove(flight);
         self.must_resend = false;
         self.recovery_credit = self.recovery_credit.map(|credit| credit.saturating_sub(size));
-        self.in_flight += size;
-        self.window.note_in_flight(self.in_flight);
-        self.last_sent_at = now;
+        self.put_in_flight(now, size);
         now + spread as u64
     }
 
+    /// Sends one segment that will be acknowledged `at` that time, if the window has room. Returns whether it had.
+    #[inline]
+    pub(super) fn send_acknowledged(&mut self, now: Time, bytes: u64, at: Time) -> bool {
+        if self.is_repairing() || self.recovery_credit.is_some() || bytes > self.room() {
+            return false;
+        }
+        self.sent += bytes;
+        self.put_in_flight(now, bytes);
+        self.expect_ack((at, at), bytes, self.sent);
+        while self.receive_ack(now) {}
+        true
+    }
+
+    #[inline]
+    fn put_in_flight(&mut self, now: Time, bytes: u64) {
+        self.in_flight += bytes;
+        self.window.note_in_flight(self.in_flight);
+        self.last_sent_at = now;
+    }
+
     /// Notes that `bytes` of a flight have arrived back to back, and when their acknowledgements will.
+    #[inline]
     pub(super) fn expect_ack(&mut self, (first_at, last_at): (Time, Time), bytes: u64, cumulative: u64) {
         self.arrived_count += if bytes <= self.segment { 1 } else { bytes.div_ceil(self.segment) };
         let at = self.acks.back().map_or(first_at, |earlier| earlier.at.max(first_at));
@@ -187,9 +207,22 @@ impl Sender {
         self.expect_silence(bytes, sent_at);
     }
 
+    /// Handles the acknowledgements before this instant. No event was scheduled for them, so nothing has waited for them.
+    #[inline]
+    pub(super) fn receive_earlier_acks(&mut self, now: Time) {
+        while let Some(ack) = self.acks.pop_front_if(|ack| ack.at < now) {
+            self.handle_ack(ack);
+        }
+    }
+
     /// Handles the next acknowledgement. Returns whether one was due.
+    #[inline]
     pub(super) fn receive_ack(&mut self, now: Time) -> bool {
-        let Some(ack) = self.acks.pop_front_if(|ack| ack.at <= now) else { return false };
+        self.acks.pop_front_if(|ack| ack.at <= now).map(|ack| self.handle_ack(ack)).is_some()
+    }
+
+    #[inline]
+    fn handle_ack(&mut self, ack: Ack) {
         self.in_flight -= ack.bytes;
         self.backoffs = 0;
         if ack.cumulative > self.last_ack.cumulative {
@@ -207,10 +240,10 @@ impl Sender {
             }
         }
         self.recovery_credit = self.recovery_credit.map(|credit| credit + 2 * ack.bytes.max(self.segment));
-        true
     }
 
     /// Returns whether the loss begins an episode of congestion.
+    #[cold]
     fn notice(&mut self, hole: Hole) -> bool {
         let is_new_episode = hole.bytes.start >= self.recovery_end;
         if is_new_episode {

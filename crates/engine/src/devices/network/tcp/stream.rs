@@ -141,6 +141,10 @@ impl Stream {
         self.entries.front().filter(|_| self.complete_count > 0)
     }
 
+    pub(super) fn complete(&self) -> impl Iterator<Item = &Entry> {
+        self.entries.range(..self.complete_count)
+    }
+
     pub(super) fn pop_complete(&mut self) -> Entry {
         self.complete_count -= 1;
         self.begun_count -= 1;

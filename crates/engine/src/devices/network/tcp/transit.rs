@@ -136,7 +136,8 @@ impl Transport<'_> {
         // The connection's previous flight may have lasted beyond this one's head.
         burst.head = burst.head.max(self.now);
         burst.tail = burst.tail.max(burst.head);
-        self.connections.notices.push(Notice::Schedule(burst.head, ConnectionEvent::FlightQueues(index)));
+        let (head, number) = (burst.head, self.connections.take_event_number());
+        self.connections.notices.push(Notice::Schedule(head, number, ConnectionEvent::FlightQueues(index)));
     }
 
     /// Takes what enters a queue now: a flight that has passed another, or the next piece of its connection.
