@@ -212,6 +212,12 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 8],
         can_cause: |plan, change| inputs(plan, change).iter().any(|name| name == FAILOVER_TIME),
     },
+    Correction {
+        name: "overlapping-stages",
+        text: "a message passes the stages with a bandwidth at the same time, packet by packet",
+        after: [0, 1, 9],
+        can_cause: |plan, change| change == Change::Run && limited_stage_count(plan) > 1,
+    },
 ];
 
 impl Correction {
@@ -266,6 +272,17 @@ fn may_be_cut_short(plan: &Plan, metric: &str) -> bool {
 fn bounds_latency(plan: &Plan, claim: &Claim) -> bool {
     let is_latency = |input: &MetricRef| Unanswered::affects_in(Some(plan.protocol.0), &input.name);
     claim.pools_latencies() || claim.inputs().iter().any(is_latency)
+}
+
+/// How many of the four stages of a link have a bandwidth somewhere.
+fn limited_stage_count(plan: &Plan) -> usize {
+    let stages = [
+        plan.hosts.iter().any(|hosts| hosts.egress.is_some()),
+        plan.links.links.iter().any(|link| link.bandwidth.is_some()),
+        !plan.links.shared_links.is_empty(),
+        plan.hosts.iter().any(|hosts| hosts.ingress.is_some()),
+    ];
+    stages.into_iter().filter(|is_limited| *is_limited).count()
 }
 
 fn has_token(plan: &Plan) -> bool {

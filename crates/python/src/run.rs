@@ -264,13 +264,13 @@ fn measure_stability(session: &Shared, report: &mut Report) {
         .operations
         .iter()
         .filter_map(|operation| operation.ended().or(operation.invoked()))
-        .fold(report.outcome.faults().calm_since(), Time::max);
+        .fold(report.outcome.faults().timely_since(), Time::max);
     for (index, (property, [since, relapses])) in description.eventually.iter().zip(description.stability_metrics()).enumerate() {
         let own = || changes.iter().filter(|(_, changed, _)| *changed == index);
         let Some(&(last_change, _, holds)) = own().next_back() else { continue };
         let has_held = report.finding(property.name.as_str()).is_some_and(|finding| finding.status == Status::Held);
         // A crash may make it hold, and no handler follows.
-        let held_since = if holds { last_change } else { last_change.max(report.outcome.faults().calm_since()) };
+        let held_since = if holds { last_change } else { last_change.max(report.outcome.faults().timely_since()) };
         report.metrics.extend(has_held.then_some((since.name, held_since.seconds())));
         report.metrics.push((relapses.name, own().skip(1).filter(|(at, _, holds)| !holds && *at > calm_since).count() as f64));
     }

@@ -90,6 +90,11 @@ impl Setup {
         !self.faults.is_empty() || self.settings.may_add_faults()
     }
 
+    /// Whether a late message on this link holds back those that follow it.
+    pub fn keeps_order(&self, link: &Link) -> bool {
+        link.transport.is_tcp() || self.settings.is_ordered(&self.network.classes[usize::from(link.class)])
+    }
+
     /// The bandwidths of shared links and of incoming interfaces.
     pub fn inbound_bandwidths(&self) -> impl Iterator<Item = Bandwidth> {
         let of_links = self.network.shared_links.iter().map(|link| link.bandwidth);

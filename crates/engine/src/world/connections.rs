@@ -104,21 +104,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.tcp.is_some() && self.links.tcp_on(path).is_some()
     }
 
-    /// Whether the messages on a path with TCP arrive in the order of sending.
-    pub(crate) fn has_ordered_connection(&self, from: NodeId, to: NodeId) -> bool {
-        from != to && self.has_tcp_on(&Path::between_replicas((from, to))) && self.run.settings.priorities.is_empty()
-    }
-
     pub(crate) fn keep_bills_of_connections(&mut self) {
         self.recorder.waits(|_| self.tcp.iter_mut().for_each(|tcp| tcp.connections.keep_bills()));
     }
 
-    /// Completes the ledger. As for a datagram, a latency counts if it is known, even if it ends after the run.
+    /// Completes the ledger and the log of faults. As for a datagram, a latency counts if it is known, even if it ends after the run.
     pub(crate) fn finish_connections(&mut self) {
         let Some(tcp) = self.tcp.take() else { return };
         for (parcel, at) in tcp.connections.complete_messages() {
             let Parcel { arrival, sending } = &tcp.parcels[parcel as usize];
             self.record_latency(arrival.key.at(at.0), *sending);
+        }
+        for since in tcp.connections.needless_stalls(&self.links, &self.partitions) {
+            self.fault_log.add_stall(since, self.now);
         }
         self.observer.ledger_mut().into_iter().for_each(|ledger| ledger.transport = Some(tcp.connections.counts));
     }
@@ -254,7 +252,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     self.fault_records[self.partitions.responsible_fault(from, to)].messages_changed += count;
                 }
                 Notice::Stalled(endpoints, since) => self.recorder.record(|trace| trace.begin_stall(endpoints, since)),
-                Notice::Resumed(endpoints, at) => self.recorder.record(|trace| trace.end_stall(endpoints, at)),
+                Notice::Resumed(endpoints, since, at) => {
+                    self.fault_log.add_stall(since, at);
+                    self.recorder.record(|trace| trace.end_stall(endpoints, at));
+                }
+                Notice::Abandoned(endpoints) => self.recorder.record(|trace| trace.end_stall(endpoints, self.now)),
             }
         }
         self.tcp().connections.notices = notices;

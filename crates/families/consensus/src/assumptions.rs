@@ -12,13 +12,17 @@ const USUAL_QUANTILE_IF_ORDERED: f64 = 0.999;
 
 /// The time of so many round trips and forced writes, if each step takes as long as it usually may and no fault delays it.
 pub fn usual_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
-    let settings = &scope.job.setup.settings;
-    let is_ordered = settings.ordered_links || settings.ordered_classes.values().any(|is_ordered| *is_ordered);
+    let setup = scope.job.setup;
+    let is_ordered = setup.network.links.iter().any(|link| setup.keeps_order(link));
     time_at(scope, if is_ordered { USUAL_QUANTILE_IF_ORDERED } else { USUAL_QUANTILE }, round_trips, forced_writes)
 }
 
 /// Like [`usual_time`], if each step takes as long as it can. Infinite if a distribution has no bound.
 pub fn longest_time(scope: &Scope<'_>, round_trips: u32, forced_writes: u32) -> f64 {
+    // A connection may have to be opened, or wait for any number of timeouts.
+    if scope.job.setup.network.has_tcp() {
+        return f64::INFINITY;
+    }
     time_at(scope, 1.0, round_trips, forced_writes)
 }
 

@@ -97,7 +97,7 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
         format!("{} according to {}", leader.map_or("none".to_string(), |leader| leader.to_string()), format_nodes(nodes))
     };
     let leader_list = nodes_by_leader.iter().take(ITEMS_SHOWN_MAX).map(describe).collect::<Vec<_>>().join("; ");
-    let since = outcome.faults().calm_since().max(timeline.agreement_changed_at);
+    let since = outcome.faults().timely_since().max(timeline.agreement_changed_at);
     let evidence =
         format!("at the end the leader is {leader_list}; the nodes have disagreed since {since} without any new fault");
     overdue(evidence, since, ATTEMPTS_MAX.saturating_mul(guarantees.attempt_duration_max), outcome.ended)

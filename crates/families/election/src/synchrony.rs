@@ -24,6 +24,10 @@ pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_t
     if let Some((cause, count)) = drops_by_cause.find(|&(cause, count)| count > 0 && breaks_synchrony(cause)) {
         return Some(format!("messages were lost ({}: {count})", cause.name()));
     }
+    // A message that is still in a stalled connection has no latency yet.
+    if outcome.ledger.transport.is_some_and(|tcp| tcp.timeouts > 0) {
+        return Some("a TCP connection timed out".to_string());
+    }
     let mut drift_ppb_max = (0..setup.nodes).map(|node| setup.usual_drift(NodeId(node))).max().unwrap_or(0);
     for fault in earlier_faults() {
         match *fault {

@@ -77,7 +77,7 @@ impl Conditions {
     /// if that lacks the property.
     pub(crate) fn judge_final_state(&self, flaw: Option<String>, false_suspicion: Option<Time>, repair_time: Nanos) -> Finding {
         let Some(flaw) = flaw else { return Finding::default() };
-        let (since, recent) = (self.faults.calm_since(), false_suspicion.filter(|at| self.ended.since(*at) < repair_time));
+        let (since, recent) = (self.faults.timely_since(), false_suspicion.filter(|at| self.ended.since(*at) < repair_time));
         let finding =
             overdue(format!("{flaw}, although no fault has begun or ended since {since}"), since, repair_time, self.ended);
         let suspicion = recent.map(|at| format!("at {at} lost or late messages made a live node count as failed"));

@@ -54,7 +54,7 @@ pub(crate) fn hop_time(scope: &Scope<'_>) -> f64 {
 
 /// The mean time in ns for which a late message holds back all that follow it. Only an ordered link does that.
 fn hold_up(setup: &Setup, link: &Link) -> f64 {
-    let is_ordered = setup.settings.is_ordered(&setup.network.classes[usize::from(link.class)]);
+    let is_ordered = setup.keeps_order(link);
     let reordering = link.reordering.as_ref().filter(|reordering| is_ordered && !reordering.probability.is_never());
     reordering.map_or(0.0, |reordering| reordering.extra.distribution().mean())
 }

@@ -39,7 +39,7 @@ pub fn count_unanswered<A: Actor>(
     is_counted: fn(&A::Request, &OperationOutcome) -> bool,
 ) -> f64 {
     let outcome = &report.outcome;
-    let last_fault_time = outcome.faults().last_fault().unwrap_or(Time::ZERO);
+    let last_fault_time = outcome.faults().last_disruption().unwrap_or(Time::ZERO);
     let counted_operations = outcome.operations.iter().zip(view.client_calls).filter(|(operation, (request, _))| {
         operation.invoked().is_some_and(|time| time >= last_fault_time) && is_counted(request, operation)
     });
@@ -67,7 +67,9 @@ pub fn lossy_links(setup: &Setup, tolerated_loss: f64) -> Option<&'static str> {
 
 /// Whether a delay, a slowdown or the loss of messages lasts until the end of the run, with or without a fault.
 pub fn is_hindered_until_end(outcome: &Outcome) -> bool {
-    outcome.faults().hindrance().is_some() || baseline_loss(outcome) > 0.0
+    // Without a fault, only the links' own loss makes TCP repeat a segment.
+    let repairs_loss = outcome.faults().last_fault().is_none() && outcome.ledger.transport.is_some_and(|tcp| tcp.resent_bytes > 0);
+    outcome.faults().hindrance().is_some() || baseline_loss(outcome) > 0.0 || repairs_loss
 }
 
 /// Judges a deadline that assumes a timely network, in a run whose lost or late messages may have broken that assumption. If the loss

@@ -73,6 +73,10 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
         }
     }
     plan.network.changes.clear();
+    plan.network.reroute_after = None;
+    if plan.network.has_tcp() {
+        replace_connections(&mut plan);
+    }
     plan.clocks.iter_mut().for_each(|clocks| clocks.jumps = None);
     plan.expectations.retain(|expectation| expectation.claim.check().is_some());
     let included = original.included_population_indices(seed);
@@ -93,6 +97,22 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
             errors.problems.first().map_or_else(String::new, |problem| format!("{}: {}", problem.path, problem.message));
         RunFailure::new("", format!("the scenario is invalid without its faults and hosts, which a search ignores: {problem}"))
     })
+}
+
+/// Replaces TCP with links that keep the order, unless priorities change it. A schedule can then give each message any delay.
+fn replace_connections(plan: &mut Plan) {
+    let (network, settings) = (&mut plan.network, &mut plan.settings);
+    let keeps_order = std::mem::take(&mut settings.priorities).is_empty();
+    let usual = std::mem::take(&mut network.link.transport);
+    let mut orders = std::collections::BTreeMap::new();
+    for entry in &mut network.links {
+        let is_tcp = entry.options.transport.take().unwrap_or(usual).is_tcp();
+        *orders.entry(entry.name.clone()).or_insert(true) &= if is_tcp { keeps_order } else { settings.is_ordered(&entry.name) };
+    }
+    settings.ordered_classes = orders;
+    if usual.is_tcp() {
+        settings.ordered_links = keeps_order;
+    }
 }
 
 /// If lies are allowed, makes the nodes that the scenario's byzantine faults name byzantine from the start.

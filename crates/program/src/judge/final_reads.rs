@@ -33,7 +33,7 @@ impl Run<'_> {
         if let Some(obstacle) = faults.obstacle_among(&[Impairment::Partitioned, Impairment::RelayDown, Impairment::Paused]) {
             return Err(format!("{obstacle}, so no read is final; let it end"));
         }
-        Ok(faults.last_fault().max(self.state.faults.last_active).max(self.last_update()).unwrap_or(Time::ZERO)
+        Ok(faults.last_disruption().max(self.state.faults.last_active).max(self.last_update()).unwrap_or(Time::ZERO)
             + self.options.settle)
     }
 

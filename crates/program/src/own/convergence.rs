@@ -163,7 +163,7 @@ impl Run<'_> {
         }
         let name = |node: NodeId| &self.options.node_names[node.index()];
         // An answer from before a crash says nothing about the restarted node.
-        let calm_since = self.outcome.faults().calm_since().max(last_update.unwrap_or(Time::ZERO));
+        let calm_since = self.outcome.faults().timely_since().max(last_update.unwrap_or(Time::ZERO));
         let calm_since = calm_since.max(self.state.faults.last_active.unwrap_or(Time::ZERO));
         let trailing_start = self.start_of_trailing_period(facts, calm_since);
         let kind = probes[0].body["type"].as_str().unwrap_or_default();

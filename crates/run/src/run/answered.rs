@@ -33,7 +33,7 @@ impl Unanswered<'_> {
 }
 
 pub(super) fn judge(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Finding {
-    let last_fault = outcome.faults().last_fault();
+    let last_fault = outcome.faults().last_disruption();
     let period = last_fault.map_or_else(String::new, |time| format!(" after the last fault or repair at {time}"));
     let required = || outcome.operations.iter().filter(|operation| operation.invoked().is_some_and(|at| Some(at) >= last_fault));
     let started = count_with_noun(required().count() as u64, "operation");
@@ -76,7 +76,7 @@ pub(super) fn has_timeout_expired(job: &Job<'_>, outcome: &Outcome) -> bool {
 }
 
 fn unanswered<'a>(job: &'a Job<'_>, outcome: &'a Outcome) -> impl Iterator<Item = Unanswered<'a>> {
-    let last_fault = outcome.faults().last_fault();
+    let last_fault = outcome.faults().last_disruption();
     let operations = outcome.operations.iter().enumerate();
     operations.filter(|(_, operation)| operation.status == OperationStatus::Unknown).filter_map(move |(number, operation)| {
         let invoked = operation.invoked().filter(|at| Some(*at) >= last_fault)?;

@@ -99,8 +99,8 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Finding {
     {
         return Finding::undecided(format!("{obstacle}; end it with \"for\""));
     }
-    if faults.calm_since() >= start {
-        let reason = format!("the last fault or repair is at {}, and the last quarter begins at {start}", faults.calm_since());
+    if faults.timely_since() >= start {
+        let reason = format!("the last fault or repair is at {}, and the last quarter begins at {start}", faults.timely_since());
         return Finding::undecided(format!("{reason}; end the faults earlier"));
     }
     if ![StopReason::Duration, StopReason::Quiet].contains(&outcome.stopped) {

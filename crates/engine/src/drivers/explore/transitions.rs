@@ -241,8 +241,7 @@ impl Space {
     fn store_sends(&mut self) -> Vec<PartId> {
         let messages = std::mem::take(&mut self.world.schedule.messages);
         let store = |sent: crate::world::schedule::SentMessage<_>| {
-            let keeps_order = self.world.links.order.covers(sent.class) || self.world.has_ordered_connection(sent.from, sent.to);
-            let is_ordered = keeps_order || (self.has_urgent_events && sent.from == sent.to);
+            let is_ordered = self.world.links.order.covers(sent.class) || (self.has_urgent_events && sent.from == sent.to);
             self.has_ordered_messages |= is_ordered;
             self.parts.store_message(&MessagePart { sent, is_ordered, is_under_test: false })
         };

@@ -35,7 +35,7 @@ impl Stalls {
     pub(super) fn end(&mut self, (from, to): Endpoints, at: Time, selection: &TraceSelection) {
         let Some(since) = self.open.remove(&(from, to)) else { return };
         if at >= selection.from && self.ended.len() < selection.events_max {
-            self.ended.push(Stall { from, to, since, until: Some(at.max(since)) });
+            self.ended.push(Stall { from, to, since, until: Some(at) });
         }
     }
 

@@ -121,7 +121,7 @@ fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> Increment
 /// The time of the last fault, request or response.
 fn last_activity(report: &Report) -> Time {
     let operation_times = report.outcome.operations.iter().flat_map(|operation| [operation.invoked(), operation.completed()]);
-    operation_times.flatten().fold(report.outcome.faults().calm_since(), Time::max)
+    operation_times.flatten().fold(report.outcome.faults().timely_since(), Time::max)
 }
 
 /// The live nodes in a key's preference list.

@@ -24,7 +24,7 @@ impl Conditions {
     pub(crate) fn new(outcome: &Outcome, attacker: Option<NodeId>) -> Conditions {
         let mut drops = DropCause::ALL.into_iter().zip(outcome.ledger.between_replicas().dropped);
         Conditions {
-            calm_since: outcome.faults().calm_since(),
+            calm_since: outcome.faults().timely_since(),
             ended: outcome.ended,
             dishonest: outcome.faulty.iter().copied().chain(attacker).collect(),
             has_lost_disk: outcome.has_lost_disk(),

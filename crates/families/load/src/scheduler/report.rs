@@ -202,7 +202,7 @@ fn check_completion(run: &RunView<'_, Node>, outcome: &Outcome) -> Finding {
         return Finding::stalled(evidence).about(task.job).unless(Some("the scheduler or all workers are down at the end"));
     }
     // A task that a fault has lost comes back only when its lease has expired.
-    overdue(evidence, outcome.faults().calm_since(), run.options.lease + run.options.renew_every, outcome.ended).about(task.job)
+    overdue(evidence, outcome.faults().timely_since(), run.options.lease + run.options.renew_every, outcome.ended).about(task.job)
 }
 
 fn check_runs_once(settings: &Settings, executions: &Executions, outcome: &Outcome) -> Finding {

@@ -82,7 +82,7 @@ impl<'a> Judge<'a> {
     }
 
     fn overdue(&self, evidence: &str, wrong_since: Time, limit: Nanos) -> Finding {
-        let since = wrong_since.max(self.outcome.faults().calm_since());
+        let since = wrong_since.max(self.outcome.faults().timely_since());
         overdue(format!("{evidence}, although no fault has begun or ended since {since}"), since, limit, self.outcome.ended)
     }
 

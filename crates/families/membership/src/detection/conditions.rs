@@ -32,6 +32,7 @@ pub(super) fn find_lateness(setup: &Setup, outcome: &Outcome, latency_limit: Nan
 fn latency_bound(setup: &Setup) -> Option<Nanos> {
     let settings = &setup.settings;
     let adds_delays = settings.ordered_links || !settings.ordered_classes.is_empty() || !settings.delays_by_kind.is_empty();
+    let adds_delays = adds_delays || setup.network.has_tcp();
     let bound = |link: &Link| match link.latency {
         Distribution::Constant { ns } | Distribution::Uniform { high_ns: ns, .. } if link.reordering.is_none() => Some(ns),
         _ => None,

@@ -172,7 +172,7 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * resend_interval);
     let is_deadlocked = outcome.stopped == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
     for (node, requested_at) in &timeline.waiting_since {
-        let since = outcome.faults().calm_since().max(*requested_at);
+        let since = outcome.faults().timely_since().max(*requested_at);
         let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
         let symptom = if is_deadlocked {
             "is deadlocked: no events remain".to_string()

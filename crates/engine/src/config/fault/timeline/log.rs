@@ -24,6 +24,7 @@ pub(crate) struct FaultLog {
     /// For each relay, the incarnation in whose outage it last dropped a message.
     lossy_relays: ChunkMap<NodeId, u16>,
     last_fault: Option<Time>,
+    stalls: Vec<Period>,
 }
 
 impl FaultLog {
@@ -41,6 +42,10 @@ impl FaultLog {
         }
     }
 
+    pub(crate) fn add_stall(&mut self, from: Time, until: Time) {
+        self.stalls.push(Period { from, until });
+    }
+
     /// Logs a fault of the scenario before the entries that it caused, which begin at `position`. `changed` is `None` if the fault
     /// had no effect.
     pub(crate) fn add_fault(&mut self, at: Time, position: usize, changed: Option<Fault>, ended: EndedActivations) {
@@ -54,7 +59,7 @@ impl FaultLog {
 
     pub(crate) fn finish(self, node_count: u32, absent_at_start: NodeSet, links: LinkHistory) -> FaultTimeline {
         let last_fault = self.last_fault.max(links.change_times().max());
-        let timeline = FaultTimeline { node_count, absent_at_start, last_fault, links, ..FaultTimeline::default() };
+        let timeline = FaultTimeline { node_count, absent_at_start, last_fault, stalls: self.stalls, links, ..FaultTimeline::default() };
         let mut replay = Replay { timeline, open: ChunkMap::new() };
         for node in replay.timeline.absent_at_start.clone().iter() {
             replay.begin(Time::ZERO, Impairment::Absent, node);

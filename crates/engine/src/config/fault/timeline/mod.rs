@@ -157,6 +157,8 @@ pub struct FaultTimeline {
     outages: ChunkMap<NodeId, Vec<Period>>,
     absent_at_start: NodeSet,
     last_fault: Option<Time>,
+    /// When TCP connections waited for a timeout, unless in vain.
+    stalls: Vec<Period>,
     links: LinkHistory,
 }
 
@@ -198,6 +200,21 @@ impl FaultTimeline {
     /// The time from which nothing happened to the nodes and the network: [`FaultTimeline::last_fault`], or a later change.
     pub fn calm_since(&self) -> Time {
         self.last_fault.max(self.changes.last().map(|(at, _)| *at)).unwrap_or(Time::ZERO)
+    }
+
+    /// Like [`FaultTimeline::last_fault`], but a fault lasts until the TCP connections that it has stalled resume.
+    pub fn last_disruption(&self) -> Option<Time> {
+        self.last_fault.map(|at| self.after_stalls(at))
+    }
+
+    /// The same for [`FaultTimeline::calm_since`]. A deadline for progress counts from this time.
+    pub fn timely_since(&self) -> Time {
+        self.after_stalls(self.calm_since())
+    }
+
+    /// When the connections resumed that were stalled `at` this time.
+    fn after_stalls(&self, at: Time) -> Time {
+        self.stalls.iter().filter(|stall| stall.from <= at).map(|stall| stall.until).fold(at, Time::max)
     }
 
     /// The episodes of these kinds that last until the end of the run.
@@ -269,11 +286,12 @@ impl FaultTimeline {
         self.obstacle().is_none().then(|| self.last_benign_change())
     }
 
-    /// The last change of the nodes or the network, other than a node that turns byzantine or honest. 0 if there is none.
+    /// The last change of the nodes or the network, other than a node that turns byzantine or honest, or else the end of the
+    /// stalls that outlast it. 0 if there is none.
     pub fn last_benign_change(&self) -> Time {
         let is_benign = |(_, fault): &&(Time, Fault)| !matches!(fault, Fault::Byzantine(..) | Fault::Honest(_));
         let last_change = self.changes.iter().rfind(is_benign).map(|(at, _)| *at).max(self.links.change_times().max());
-        last_change.unwrap_or(Time::ZERO)
+        last_change.map_or(Time::ZERO, |at| self.after_stalls(at))
     }
 
     /// The periods in which any episode of these kinds was under way.
@@ -281,10 +299,12 @@ impl FaultTimeline {
         self.episodes.iter().filter(|episode| impairments.contains(&episode.impairment)).map(|episode| episode.period).collect()
     }
 
-    /// Like [`FaultTimeline::periods`], and with an instant for every other change of the nodes or the network.
+    /// Like [`FaultTimeline::periods`], and with an instant for every other change of the nodes or the network. A stalled TCP
+    /// connection counts as a partition.
     pub fn disturbances(&self, impairments: &[Impairment]) -> Periods {
         let instants = self.changes.iter().map(|(at, _)| *at).chain(self.links.change_times()).map(Period::instant);
-        instants.chain(self.periods(impairments).0).collect()
+        let stalls = self.stalls.iter().copied().filter(|_| impairments.contains(&Impairment::Partitioned));
+        instants.chain(stalls).chain(self.periods(impairments).0).collect()
     }
 
     /// The periods in which each node was crashed or absent, by node.

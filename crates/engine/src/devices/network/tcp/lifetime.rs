@@ -96,8 +96,8 @@ impl Transport<'_> {
     #[inline]
     pub(super) fn end_stall(&mut self, id: ConnectionId, at: Time) {
         let connection = self.connections.table.at(id);
-        if connection.stalled_since.take().is_some() {
-            self.connections.notices.push(Notice::Resumed(connection.path.endpoints, at));
+        if let Some(since) = connection.stalled_since.take() {
+            self.connections.notices.push(Notice::Resumed(connection.path.endpoints, since, at.max(since)));
         }
     }
 
@@ -134,7 +134,10 @@ impl Transport<'_> {
         let was_orphaned = self.connections.table.at(id).phase == Phase::Orphaned;
         let has_dropped = self.drop_messages(id, kept_count, cause);
         self.connections.counts.resets += u64::from(has_dropped && !was_orphaned);
-        self.end_stall(id, self.now);
+        let connection = self.connections.table.at(id);
+        if connection.stalled_since.take().is_some() {
+            self.connections.notices.push(Notice::Abandoned(connection.path.endpoints));
+        }
         self.connections.table.orphan(id);
     }
 

@@ -86,7 +86,10 @@ pub(crate) enum Notice {
     Held(Endpoints, u64),
     /// The connection has timed out. Nothing that it has sent since this time was acknowledged.
     Stalled(Endpoints, Time),
-    Resumed(Endpoints, Time),
+    /// A connection that was stalled since the first time has got through at the second.
+    Resumed(Endpoints, Time, Time),
+    /// A stalled connection is reset now.
+    Abandoned(Endpoints),
 }
 
 /// A message that has left its connection.
@@ -116,6 +119,13 @@ impl Connections {
     /// The messages whose times of arrival are known, with those.
     pub(crate) fn complete_messages(&self) -> impl Iterator<Item = (ParcelId, Time)> {
         self.table.iter().flat_map(|connection| connection.stream.complete()).map(|entry| (entry.write.parcel, entry.arrival))
+    }
+
+    /// Since when the connections are stalled that only wait for their next timeout, because nothing blocks them any more.
+    pub(crate) fn needless_stalls(&self, links: &Links, partitions: &Partitions) -> impl Iterator<Item = Time> {
+        let works = move |path: Path| path.blocked_leg(partitions).is_none() && !links.is_dead(&path);
+        let unblocked = self.table.iter().filter(move |connection| works(connection.path) && works(connection.path.reversed()));
+        unblocked.filter_map(|connection| connection.stalled_since)
     }
 
     fn take_event_number(&mut self) -> EventNumber {
