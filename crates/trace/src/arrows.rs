@@ -3,6 +3,7 @@
 use crate::excerpt::handler_of;
 use crate::program::has_programs;
 use crate::program::novelty::mark_new_messages;
+use crate::stalls::mark_stalled;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::link::DropCause;
 use quorate_engine::trace::{Trace, TraceEventKind};
@@ -23,10 +24,21 @@ pub(crate) struct Arrow {
     /// Why the message was lost, if it was.
     pub(crate) loss: Option<DropCause>,
     pub(crate) is_duplicate: bool,
+    /// Whether the message waited in a stalled TCP connection.
+    pub(crate) is_stalled: bool,
+    /// Whether the run ended while the message was in a TCP connection, so that `ended_at` is no arrival.
+    pub(crate) is_pending: bool,
     /// Whether handling the message caused a violation, or changed the receiver's role or replicated state. If the protocol does
     /// not report its replicated state, any fact (an event that a node reports) counts as a change. Between programs, any new
     /// message does.
     pub(crate) had_effect: bool,
+}
+
+impl Arrow {
+    /// Whether the message's delay tells how fast its link is.
+    pub(crate) fn has_usual_delay(&self) -> bool {
+        self.loss.is_none() && !self.is_stalled && !self.is_pending
+    }
 }
 
 /// Builds an arrow for each message, in send order. Messages from a node to itself are skipped.
@@ -49,6 +61,9 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     kind: usize::from(*kind),
                     loss: fate.as_ref().err().copied(),
                     is_duplicate: false,
+                    is_stalled: false,
+                    // Only its stalls show that a trace has TCP.
+                    is_pending: !trace.stalls.is_empty() && fate.is_ok_and(|at| at >= trace.ended),
                     had_effect: false,
                 });
             }
@@ -63,11 +78,13 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
             TraceEventKind::Receive { message, .. } => {
                 if let Some(arrow_index) = arrow_index_by_message.get(message) {
                     arrows[*arrow_index].ended_at = event.at;
+                    arrows[*arrow_index].is_pending = false;
                 }
             }
             TraceEventKind::Lose { message, cause } => {
                 if let Some(arrow_index) = arrow_index_by_message.get(message) {
                     (arrows[*arrow_index].ended_at, arrows[*arrow_index].loss) = (event.at, Some(*cause));
+                    arrows[*arrow_index].is_pending = false;
                 }
             }
             TraceEventKind::State(_) | TraceEventKind::Publish(_) | TraceEventKind::Fact(_) | TraceEventKind::Violation(_) => {
@@ -90,6 +107,7 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
             _ => {}
         }
     }
+    mark_stalled(trace, &mut arrows);
     if has_programs(trace) {
         mark_new_messages(trace, &mut arrows);
     }

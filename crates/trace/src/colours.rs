@@ -12,6 +12,7 @@ pub(crate) const MUTED_COLOUR: &str = "#52606d";
 /// The colour of the line of a node that is down.
 pub(crate) const DOWN_COLOUR: &str = "#9aa5b1";
 pub(crate) const FAULT_COLOUR: &str = "#c81e1e";
+pub(crate) const STALL_COLOUR: &str = "#875a00";
 
 /// The colours of message kinds: the colour-blind-safe palette of Okabe and Ito, darkened where it would be too faint on white.
 const KIND_COLOURS: [&str; 7] = ["#0072b2", "#009473", "#d55e00", "#cc79a7", "#3a99d6", "#c08a00", "#5a2d82"];

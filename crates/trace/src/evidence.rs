@@ -6,6 +6,7 @@ use crate::arrows::Arrow;
 use crate::describe::parse_fact;
 use crate::excerpt::{CausalHistory, end_of_handler, role_changes};
 use crate::program::{self, has_programs};
+use crate::stalls::holds_back;
 use crate::states;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
@@ -134,6 +135,8 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidenc
     evidence_trace.events = selected_events.iter().map(|index| TraceEvent { cause: None, ..trace.events[*index] }).collect();
     evidence_trace.initial_states = initial_states;
     evidence_trace.faults = relevant_partitions(trace, arrows, &selected_events);
+    let stalled_arrows = Vec::from_iter(arrows.iter().filter(|arrow| arrow.is_stalled && selected_events.contains(&arrow.event)));
+    evidence_trace.stalls.retain(|stall| stalled_arrows.iter().any(|arrow| holds_back(stall, arrow)));
     evidence_trace.operations.retain(|operation| operations.contains(&operation.id));
     let uninvolved_nodes = (0..trace.nodes).map(NodeId).filter(|node| !nodes.contains(node)).collect();
     let event_indices = selected_events.into_iter().collect();
@@ -188,9 +191,10 @@ fn restarts_between(trace: &Trace, facts: &[usize]) -> ChunkSet<usize> {
     restarts
 }
 
-/// Returns the faults that start and heal each partition that dropped a selected message.
+/// Returns the faults that start and heal each partition that dropped or stalled a selected message.
 fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &ChunkSet<usize>) -> Vec<(Time, Fault)> {
-    let is_blocked = |arrow: &&Arrow| arrow.loss == Some(DropCause::Partition) && selected_events.contains(&arrow.event);
+    let is_blocked =
+        |arrow: &&Arrow| (arrow.is_stalled || arrow.loss == Some(DropCause::Partition)) && selected_events.contains(&arrow.event);
     let blocked_arrows: Vec<&Arrow> = arrows.iter().filter(is_blocked).collect();
     let mut relevant_changes = ChunkSet::new();
     let mut open_partitions = ChunkMap::new();
@@ -205,8 +209,13 @@ fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &ChunkS
                 for id in healed_ids {
                     let Some((from, partition)) = open_partitions.remove(&id) else { continue };
                     let is_blocked_by_partition = |arrow: &&Arrow| {
-                        (from..*at).contains(&arrow.ended_at)
-                            && partition.blocks(partition.containing_sets(arrow.from), partition.containing_sets(arrow.to))
+                        let [sender, receiver] = [arrow.from, arrow.to].map(|node| partition.containing_sets(node));
+                        if arrow.is_stalled {
+                            // Blocked acknowledgements also stall a connection.
+                            let blocks = partition.blocks(sender, receiver) || partition.blocks(receiver, sender);
+                            return blocks && from <= arrow.ended_at && arrow.sent_at < *at;
+                        }
+                        (from..*at).contains(&arrow.ended_at) && partition.blocks(sender, receiver)
                     };
                     if blocked_arrows.iter().any(is_blocked_by_partition) {
                         relevant_changes.insert((from, id));

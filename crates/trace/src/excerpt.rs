@@ -4,6 +4,7 @@
 use crate::arrows::Arrow;
 use crate::lanes::{LANES_MAX, partition_bars};
 use crate::program::{has_programs, is_logged_line, replica_count};
+use crate::recorded_period;
 use crate::states::{count_states, is_status_change};
 use quorate_engine::Violation;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
@@ -219,9 +220,15 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let until = if is_prefix { from } else { until };
     // Extend the interval to contain the selected messages entirely.
     let from = selected.iter().map(|index| arrows[*index].sent_at).min().map_or(from, |first| first.min(from));
+    // A stall may outlast the recording, after which the nodes would look silent.
+    let end_of = |arrow: &Arrow| match arrow {
+        Arrow { is_pending: true, .. } => arrow.sent_at,
+        Arrow { is_stalled: true, .. } => arrow.ended_at.min(recorded_period(trace).1),
+        _ => arrow.ended_at,
+    };
     let until = match violation_time.filter(|at| *at == until) {
         Some(at) => at,
-        None => selected.iter().map(|index| arrows[*index].ended_at).max().map_or(until, |last| last.max(until)).min(trace.ended),
+        None => selected.iter().map(|index| end_of(&arrows[*index])).max().map_or(until, |last| last.max(until)).min(trace.ended),
     };
     Excerpt { from, until: until.max(from), arrow_indices: selected, focus_name, choice }
 }
@@ -319,7 +326,7 @@ const ANSWERS_MAX: usize = 6;
 /// If fewer messages than this are selected, nearby unrelated messages are added as context.
 const ARROWS_MIN: usize = 12;
 
-/// For each partition, selects the first dropped message per pair of nodes, and the first messages that get through after it
+/// For each partition, selects the first dropped or stalled message per pair of nodes, and the first messages that get through after it
 /// heals.
 fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time) -> ChunkSet<usize> {
     let mut selected = ChunkSet::new();
@@ -335,6 +342,9 @@ fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: T
             let pair = (arrow.from, arrow.to);
             let is_first_of_pair = match arrow.loss {
                 Some(DropCause::Partition) if arrow.ended_at >= bar.from => {
+                    lost_pairs.len() < ARROWS_MIN && lost_pairs.insert(pair)
+                }
+                _ if arrow.is_stalled && arrow.sent_at < bar.until && arrow.ended_at >= bar.from => {
                     lost_pairs.len() < ARROWS_MIN && lost_pairs.insert(pair)
                 }
                 None if arrow.sent_at >= bar.until => {

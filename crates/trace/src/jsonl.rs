@@ -3,6 +3,7 @@
 use crate::describe::{describe_state, event_name};
 use crate::node_states::{known_until, state_json, value_json};
 use crate::program::{content, escape_hidden_in_json, logged_line, note, replica_count};
+use crate::stalls::recorded_stalls;
 use crate::words::named_parts;
 use crate::{RunInfo, node_name};
 use quorate_engine::collections::ChunkMap;
@@ -90,6 +91,13 @@ fn header(trace: &Trace, run_info: &RunInfo) -> Value {
     });
     if trace.faults.len() >= FAULTS_MAX {
         header["faults_cut_off"] = true.into();
+    }
+    let stalls = Vec::from_iter(recorded_stalls(trace).map(|stall| {
+        let [from, to] = [stall.from, stall.to].map(|node| node_name(trace, node));
+        json!({ "from": from, "to": to, "since_ns": stall.since.0, "until_ns": stall.until.map(|at| at.0) })
+    }));
+    if !stalls.is_empty() {
+        header["stalls"] = stalls.into();
     }
     if let Some(program_names) = trace.program_names() {
         header["services"] = json!(program_names.names[replica_count(trace) as usize..]);

@@ -23,6 +23,7 @@ pub mod otlp;
 pub mod overview;
 mod program;
 pub mod shiviz;
+mod stalls;
 mod states;
 pub mod story;
 mod svg;
@@ -32,6 +33,7 @@ pub mod violation;
 mod words;
 
 pub use excerpt::selection_for;
+use quorate_engine::Time;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use std::borrow::Cow;
 
@@ -59,6 +61,13 @@ pub(crate) fn node_name(trace: &Trace, node: quorate_engine::NodeId) -> String {
         (Some(client), None) => format!("client-{client}"),
         (Some(client), Some(_)) => format!("c{client}"),
     }
+}
+
+pub(crate) fn recorded_period(trace: &Trace) -> (Time, Time) {
+    let start = trace.selection.from.min(trace.ended);
+    let is_cut_off = trace.events.len() >= trace.selection.events_max;
+    let end = trace.events.last().filter(|_| is_cut_off).map_or(trace.ended.min(trace.selection.until), |last| last.at);
+    (start, end)
 }
 
 /// Removes the violations that are not among the run's failures, if it has any. A shrunk run may violate other checks before the one

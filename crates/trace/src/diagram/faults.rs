@@ -6,6 +6,7 @@ use crate::colours::FAULT_COLOUR;
 use crate::describe::{format_rounded_duration, shorten};
 use crate::lanes::{PartitionBar, bar_lanes};
 use crate::program::replica_count;
+use crate::stalls::stalls_during;
 use crate::svg::text_width;
 use quorate_engine::Time;
 use quorate_engine::fault::Fault;
@@ -32,7 +33,12 @@ impl Diagram<'_> {
         let Some(bar) = bars.first() else { return };
         let (left, right) = (self.x(bar.from), self.x(bar.until.min(self.excerpt.until)));
         let duration = format_rounded_duration(bar.until.min(self.trace.ended).since(bar.from));
-        let text = format!("partition: no messages pass for {duration}");
+        let has_stalls = stalls_during(self.trace, bar.from, bar.until).next().is_some();
+        let text = if has_stalls {
+            format!("partition for {duration}: messages wait in their connections")
+        } else {
+            format!("partition: no messages pass for {duration}")
+        };
         let lanes = bar_lanes(bar, &self.lanes, replica_count(self.trace)).unwrap_or_default();
         for lane in lanes.into_iter().take(if self.spacing >= 26.0 { usize::MAX } else { 1 }) {
             let y = self.top + self.spacing * (lane as f64 - 0.5);

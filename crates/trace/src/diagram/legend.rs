@@ -3,6 +3,7 @@
 use super::{Diagram, MARGIN, WIDTH, wrap};
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
 use crate::svg::{Anchor, text_width};
+use quorate_engine::link::DropCause;
 
 impl Diagram<'_> {
     /// Lists each kind of message in the time range shown, with its count. Returns the height of the whole diagram.
@@ -14,11 +15,15 @@ impl Diagram<'_> {
         for (kind, message_kind) in self.trace.kinds.iter().enumerate() {
             let arrows_of_kind =
                 self.arrows.iter().filter(|arrow| arrow.kind == kind && arrow.ended_at >= from && arrow.sent_at <= until);
-            let (mut count, mut lost, mut duplicates) = (0, 0, 0);
+            let (mut count, mut lost, mut withdrawn, mut duplicates) = (0, 0, 0, 0);
             for arrow in arrows_of_kind {
                 count += usize::from(!arrow.is_duplicate);
                 duplicates += usize::from(arrow.is_duplicate);
-                lost += usize::from(arrow.loss.is_some());
+                match arrow.loss {
+                    Some(DropCause::Cancelled) => withdrawn += 1,
+                    Some(_) => lost += 1,
+                    None => {}
+                }
             }
             if count == 0 {
                 continue;
@@ -30,6 +35,9 @@ impl Diagram<'_> {
             }
             if lost > 0 {
                 label.push_str(&format!(", {lost} lost"));
+            }
+            if withdrawn > 0 {
+                label.push_str(&format!(", {withdrawn} withdrawn"));
             }
             if drawn_count > 0 { entries.push((kind, label)) } else { not_drawn.push(label) }
         }
@@ -57,6 +65,9 @@ impl Diagram<'_> {
             notes.push(
                 "Each bar of the clients is an operation, and is green if it succeeds within the period shown.".to_string(),
             );
+        }
+        if !self.shown_stalls().is_empty() {
+            notes.push("A hatched band beside a node is a stalled TCP connection from that node.".to_string());
         }
         if !self.axis.compressed_periods.is_empty() {
             notes.push("Grey stretches of time are drawn shorter than the rest.".to_string());

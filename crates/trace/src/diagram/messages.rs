@@ -16,7 +16,7 @@ impl Diagram<'_> {
     pub(super) fn draw_messages(&mut self, partitions: &[PartitionBar]) {
         let styles = self.styles();
         let drawn_arrows = self.excerpt.arrow_indices.iter().map(|index| &self.arrows[*index]);
-        let delivered_arrows = drawn_arrows.filter(|arrow| arrow.loss.is_none());
+        let delivered_arrows = drawn_arrows.filter(|arrow| arrow.has_usual_delay());
         let mut delays: Vec<Nanos> = delivered_arrows.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
         delays.compact_sort();
         let median_delay = delays.get(delays.len() / 2).copied().unwrap_or(1_000_000);
@@ -33,10 +33,21 @@ impl Diagram<'_> {
             // A message that is in flight at an edge of the picture begins or ends between the lanes.
             let progress_at = |at: Time| at.since(arrow.sent_at) as f64 / arrow.ended_at.since(arrow.sent_at).max(1) as f64;
             let y_at = |at: Time| y1 + (y2 - y1) * progress_at(at).clamp(0.15, 0.8);
-            let is_in_flight = arrow.loss.is_none() && arrow.ended_at > self.excerpt.until;
+            let is_in_flight = arrow.is_pending || arrow.loss.is_none() && arrow.ended_at > self.excerpt.until;
+            // A stalled message first runs to the end of its stall's band, so that it does not cross a partition.
+            let (release, band_y) = (self.release_of(&arrow), self.band_y(y1, y2));
+            let bend = release.filter(|at| self.is_in_excerpt(*at)).map(|at| (self.x(at), band_y));
             let (y1, y2) = (
-                if arrow.sent_at < self.excerpt.from { y_at(self.excerpt.from) } else { y1 },
-                if is_in_flight { y_at(self.excerpt.until) } else { y2 },
+                match arrow.sent_at < self.excerpt.from {
+                    true if release.is_some() => band_y,
+                    true => y_at(self.excerpt.from),
+                    false => y1,
+                },
+                match is_in_flight {
+                    true if release > Some(self.excerpt.until) => band_y,
+                    true => y_at(self.excerpt.until),
+                    false => y2,
+                },
             );
             // A message dropped at the sender has no flight time. Use the median delay, so that its line is visible.
             let is_dropped_at_sender = arrow.ended_at == arrow.sent_at && arrow.loss.is_some();
@@ -47,19 +58,23 @@ impl Diagram<'_> {
                 end = (x1 + (end.0 - x1) * fraction, y1 + (y2 - y1) * fraction);
             }
             self.svg.begin_tooltip_group(&self.describe_arrow(&arrow));
-            self.drawn_lines.push(((x1, y1), end));
-            self.arrow_lines.push((index, ((x1, y1), end)));
+            self.drawn_lines.push(((x1, y1), bend.unwrap_or(end)));
+            self.drawn_lines.extend(bend.map(|bend| (bend, end)));
+            self.arrow_lines.push((index, ((x1, y1), bend.unwrap_or(end))));
             let is_marked = self.marked_arrows.as_ref().map(|marked| marked.contains(&index));
             let is_faint = is_marked == Some(false) || self.fades_messages && !arrow.had_effect && arrow.loss.is_none();
             let stroke_width = stroke_width * is_marked.map_or(1.0, |is_marked| if is_marked { 1.5 } else { 0.5 });
-            let (dx, dy) = (end.0 - x1, end.1 - y1);
+            let last_start = bend.unwrap_or((x1, y1));
+            let (dx, dy) = (end.0 - last_start.0, end.1 - last_start.1);
             let length = (dx * dx + dy * dy).sqrt().max(1.0);
             let (ux, uy) = (dx / length, dy / length);
             let arrowhead_length = if arrow.loss.is_some() { 0.0 } else { head_size * 0.7 };
             let line_end = (end.0 - arrowhead_length * ux, end.1 - arrowhead_length * uy);
             let dashes = if arrow.is_duplicate { " stroke-dasharray=\"1 3\"" } else { style.dashes };
             let opacity_attribute = if is_faint { faint_opacity } else { "" };
-            self.svg.line((x1, y1), line_end, style.colour, stroke_width, &format!("{dashes}{opacity_attribute}"));
+            for (from, to) in bend.map(|bend| ((x1, y1), bend)).into_iter().chain([(last_start, line_end)]) {
+                self.svg.line(from, to, style.colour, stroke_width, &format!("{dashes}{opacity_attribute}"));
+            }
             if arrow.loss.is_some() {
                 // Count the cross as four lines, so that labels strongly avoid it.
                 self.drawn_lines.extend([((end.0 - 5.0, end.1), (end.0 + 5.0, end.1)); 4]);
@@ -82,7 +97,12 @@ impl Diagram<'_> {
         let [from, to] = [arrow.from, arrow.to].map(|node| node_name(self.trace, node));
         let mut text = format!("{from} sends {} to {to}", self.trace.kinds[arrow.kind].name);
         text.extend(arrow.is_duplicate.then_some(", duplicated by the network"));
-        text.extend(arrow.loss.map(|cause| format!(", lost: {}", cause.name())));
+        text.extend(arrow.is_stalled.then_some(", held back by a stalled connection"));
+        text.extend(arrow.is_pending.then_some(", not delivered by the end of the run"));
+        text.extend(arrow.loss.map(|cause| match cause {
+            DropCause::Cancelled => ", withdrawn".to_string(),
+            _ => format!(", lost: {}", cause.name()),
+        }));
         let content = describe_content(self.trace, &self.trace.events[arrow.event], 160);
         let lie = crate::describe::describe_lie(self.trace, &self.trace.events[arrow.event]);
         if content.is_empty() { text + &lie } else { format!("{text}: {content}{lie}") }
@@ -121,9 +141,9 @@ impl Diagram<'_> {
         }
     }
 
-    /// If a partition dropped the message, returns the fraction of its line at which it hits the partition's bar.
+    /// If a partition dropped the message, or held it back over TCP until it was lost, returns the fraction of its line at which it hits the partition's bar.
     fn fraction_before_partition(&self, partitions: &[PartitionBar], arrow: &Arrow, y1: f64, y2: f64) -> Option<f64> {
-        if arrow.loss != Some(DropCause::Partition) {
+        if arrow.loss != Some(DropCause::Partition) && self.trace.stalls.is_empty() {
             return None;
         }
         let (from, to) = (*self.lane_indices.get(&arrow.from)?, *self.lane_indices.get(&arrow.to)?);

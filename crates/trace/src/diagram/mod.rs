@@ -10,6 +10,7 @@ mod messages;
 mod nodes;
 pub mod operations;
 mod overview;
+mod stalls;
 mod time;
 pub(crate) mod variables;
 
@@ -232,6 +233,7 @@ fn draw(
         diagram.draw_shared_client_line();
     }
     diagram.draw_partitions(&partitions);
+    diagram.draw_stalls();
     diagram.draw_messages(&partitions);
     diagram.mark_changes_of_state();
     diagram.draw_state_tags();

@@ -33,7 +33,7 @@ pub(crate) fn is_service(trace: &Trace, node: NodeId) -> bool {
 
 /// The median delay of the delivered messages that involve no client, but at least about the time that a handler takes.
 pub(crate) fn typical_delay(trace: &Trace, arrows: &[Arrow]) -> Nanos {
-    let delivered = arrows.iter().filter(|arrow| arrow.loss.is_none() && arrow.from.0.max(arrow.to.0) < trace.nodes);
+    let delivered = arrows.iter().filter(|arrow| arrow.has_usual_delay() && arrow.from.0.max(arrow.to.0) < trace.nodes);
     let mut delays: Vec<Nanos> = delivered.map(|arrow| arrow.ended_at.since(arrow.sent_at)).collect();
     delays.compact_sort();
     delays.get(delays.len() / 2).copied().unwrap_or(0).max(100 * MICROSECOND)

@@ -2,6 +2,7 @@
 
 use super::states::StateHistory;
 use super::{Clause, find_operation, join_names, steps};
+use crate::arrows::{Arrow, collect_arrows};
 use crate::describe::{describe_request, format_rounded_duration};
 use crate::evidence::violating_facts;
 use crate::excerpt::{end_of_handler, handler_of};
@@ -50,6 +51,7 @@ pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clau
         trace,
         end: violation.map_or(trace.ended, |violation| trace.events[violation].at),
         late_threshold: median_delay(trace).saturating_mul(LATE_FACTOR),
+        pending_sends: collect_arrows(trace).iter().filter(|arrow| arrow.is_pending).map(|arrow| arrow.event).collect(),
         states: ChunkMap::new(),
         requested_operations: ChunkSet::new(),
         told_handlers: ChunkSet::new(),
@@ -107,6 +109,8 @@ struct Narrator<'a> {
     trace: &'a Trace,
     end: Time,
     late_threshold: Nanos,
+    /// The events whose messages are in TCP connections when the run ends, and so have no known delay.
+    pending_sends: ChunkSet<usize>,
     states: ChunkMap<NodeId, StateHistory<'a>>,
     requested_operations: ChunkSet<OpId>,
     /// The events whose handlers the story has mentioned.
@@ -140,7 +144,10 @@ impl Narrator<'_> {
                 Clause { is_loss: true, ..about_message(*to, "lost".to_string()) }
             }
             TraceEventKind::Send { to, fate: Ok(arrives), .. }
-                if to.0 < trace.nodes && *arrives >= self.end && arrives.since(event.at) > self.late_threshold =>
+                if !self.pending_sends.contains(&index)
+                    && to.0 < trace.nodes
+                    && *arrives >= self.end
+                    && arrives.since(event.at) > self.late_threshold =>
             {
                 about_message(*to, format!("late: it takes {}", format_rounded_duration(arrives.since(event.at))))
             }
@@ -260,7 +267,7 @@ fn describe_message(trace: &Trace, send: &TraceEvent) -> String {
     if content.is_empty() { name } else { format!("{name} ({content})") }
 }
 
-/// The median delay of the delivered messages between replicas.
+/// The median delay of the delivered messages between replicas, apart from stalls.
 pub(super) fn median_delay(trace: &Trace) -> Nanos {
     let delay = |event: &TraceEvent| match &event.kind {
         TraceEventKind::Send { to, fate: Ok(arrives), .. } if to.0.max(event.node.0) < trace.nodes && event.node != *to => {
@@ -268,7 +275,10 @@ pub(super) fn median_delay(trace: &Trace) -> Nanos {
         }
         _ => None,
     };
-    let mut delays: Vec<Nanos> = trace.events.iter().filter_map(delay).collect();
+    let is_held = |arrow: &&Arrow| arrow.is_stalled || arrow.is_pending;
+    let held: ChunkSet<usize> = collect_arrows(trace).iter().filter(is_held).map(|arrow| arrow.event).collect();
+    let events = trace.events.iter().enumerate().filter(|(index, _)| !held.contains(index));
+    let mut delays: Vec<Nanos> = events.filter_map(|(_, event)| delay(event)).collect();
     delays.compact_sort();
     delays.get(delays.len() / 2).copied().unwrap_or(0)
 }

@@ -8,6 +8,7 @@ mod opening;
 mod overview;
 mod program_messages;
 mod programs;
+mod stalls;
 mod states;
 pub mod steps;
 
@@ -60,6 +61,8 @@ fn tell(
         let order = if has_programs(trace) { 0 } else { trace.events_before_fault(timed) };
         Some(Clause::standalone(*at, order, fault_sentence(trace, fault)?))
     }));
+    let stalls = stalls::stall_sentences(trace).into_iter();
+    clauses.extend(stalls.map(|(at, text)| Clause { is_routine: true, ..Clause::standalone(at, usize::MAX, text) }));
     if !has_programs(trace) {
         clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
     }

@@ -1,6 +1,7 @@
 //! Tells any run handler by handler, with the changes of state. Traffic that changes nothing is folded.
 
 use super::faults::fault_sentence;
+use super::stalls::stall_sentences;
 use super::{Sentence, find_operation, join_names, narrate, result_clause};
 use crate::describe::{describe_content, describe_request, describe_state, format_rounded_duration};
 use crate::facts::fact_statement;
@@ -57,6 +58,7 @@ pub fn narrate_steps(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
         });
     }
     story.extend(faults.filter_map(describe_fault));
+    story.extend(stall_sentences(trace).into_iter().map(|(at, text)| sentence(at, text)));
     story.extend(trace.operations.iter().filter_map(|operation| Some(result_clause(trace, operation)?.to_sentence())));
     let cut = trace.events.last().filter(|_| trace.omitted_events > 0).map_or(Time::NEVER, |last| last.at + 1);
     story.retain(|sentence| (trace.selection.from..trace.selection.until.min(cut)).contains(&sentence.at));
@@ -173,7 +175,7 @@ pub(crate) fn choose_told(trace: &Trace, steps: &[Step<'_>]) -> Vec<bool> {
 /// Counts the messages that were sent, by kind, and the deliveries, losses and forced writes.
 fn fold<'a>(trace: &Trace, events: impl Iterator<Item = &'a TraceEvent>) -> Option<Sentence> {
     let (mut counts, mut period) = (ChunkMap::<&str, u64>::new(), None);
-    let (mut delivered, mut lost, mut forced) = (0, 0, 0);
+    let (mut delivered, mut lost, mut withdrawn, mut forced) = (0, 0, 0, 0);
     for event in events {
         match event.kind {
             Kind::Send { kind, fate, .. } => {
@@ -181,6 +183,7 @@ fn fold<'a>(trace: &Trace, events: impl Iterator<Item = &'a TraceEvent>) -> Opti
                 lost += u64::from(fate.is_err());
             }
             Kind::Receive { .. } if event.node.0 < trace.nodes => delivered += 1,
+            Kind::Lose { cause: DropCause::Cancelled, .. } => withdrawn += 1,
             Kind::Lose { .. } => lost += 1,
             Kind::Synced(_) => forced += 1,
             _ => continue,
@@ -190,7 +193,12 @@ fn fold<'a>(trace: &Trace, events: impl Iterator<Item = &'a TraceEvent>) -> Opti
     let (at, until) = period?;
     let kinds = Vec::from_iter(counts.iter().map(|(kind, count)| format!("{count} {kind}"))).join(", ");
     let mut parts = Vec::from_iter((!kinds.is_empty()).then(|| format!("{kinds} sent")));
-    let totals = [(delivered, "delivered"), (lost, "lost"), (forced, if forced == 1 { "forced write" } else { "forced writes" })];
+    let totals = [
+        (delivered, "delivered"),
+        (lost, "lost"),
+        (withdrawn, "withdrawn"),
+        (forced, if forced == 1 { "forced write" } else { "forced writes" }),
+    ];
     parts.extend(totals.iter().filter(|(count, _)| *count > 0).map(|(count, words)| format!("{count} {words}")));
     Some(Sentence {
         at,
@@ -250,7 +258,12 @@ pub(crate) fn describe_input(trace: &Trace, event: &TraceEvent) -> Option<String
         }
         Kind::Lose { cause, .. } => {
             let send = &trace.events[event.cause? as usize];
-            format!("missed {} from {} ({})", describe_send(trace, send)?.1, node_name(trace, send.node), cause.name())
+            let reason = match cause {
+                DropCause::Reset => "connection reset",
+                DropCause::Cancelled => "withdrawn by its sender",
+                _ => cause.name(),
+            };
+            format!("missed {} from {} ({reason})", describe_send(trace, send)?.1, node_name(trace, send.node))
         }
         Kind::Timer(_) => format!("ran its timer {}", trace.text(event)),
         Kind::Synced(_) => "finished a forced write".to_string(),

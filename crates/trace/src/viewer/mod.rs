@@ -14,8 +14,9 @@ use crate::lanes::{ShownReplicas, choose_replicas, order_lanes, partition_bars};
 use crate::node_states::role_name;
 use crate::program::focus::{labelled_notes, last_answer, named_operations};
 use crate::program::{has_programs, typical_delay};
+use crate::stalls::{end_of, recorded_stalls};
 use crate::states::{highlighted_roles, role_label, state_intervals, state_labels};
-use crate::{RunInfo, node_name, with_reported_violations};
+use crate::{RunInfo, node_name, recorded_period, with_reported_violations};
 use quorate_engine::collections::{ChunkMap, ChunkSet, HashMap};
 use quorate_engine::fault::Partition;
 use quorate_engine::trace::Trace;
@@ -141,17 +142,28 @@ pub fn viewer_data(trace: &Trace, run_info: &RunInfo) -> Value {
     data["roles"] = roles.collect();
     data["stretches"] = stretches(trace, &lanes, start, end, opening.until).into();
     data["messages"] = steps.message_rows(trace, &arrows, &opening.sends, &mut texts).into();
+    add_stalls(&mut data, trace, &arrows);
     data["recordings"] = vec![variables::recording(trace, &replicas.nodes, &steps)].into();
     data["steps"] = steps.rows.into();
     data["texts"] = texts.texts.into();
     data
 }
 
-fn recorded_period(trace: &Trace) -> (Time, Time) {
-    let start = trace.selection.from.min(trace.ended);
-    let is_cut_off = trace.events.len() >= trace.selection.events_max;
-    let end = trace.events.last().filter(|_| is_cut_off).map_or(trace.ended.min(trace.selection.until), |last| last.at);
-    (start, end)
+/// Adds the stalls, and the indices of the messages that wait in one or never arrive. Omits empty lists.
+fn add_stalls(data: &mut Value, trace: &Trace, arrows: &[Arrow]) {
+    let stalls = recorded_stalls(trace)
+        .map(|stall| json!({ "sender": stall.from.0, "receiver": stall.to.0, "from": stall.since.0, "until": end_of(stall).0 }));
+    let indices = |applies: fn(&Arrow) -> bool| -> Vec<Value> {
+        (0..arrows.len()).filter(|index| applies(&arrows[*index])).map(Value::from).collect()
+    };
+    let lists = [
+        ("stalls", stalls.collect()),
+        ("stalledMessages", indices(|arrow| arrow.is_stalled)),
+        ("pendingMessages", indices(|arrow| arrow.is_pending)),
+    ];
+    for (key, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
+        data[key] = list.into();
+    }
 }
 
 /// A further entry for the `recordings` of [`viewer_data`], from a trace of the same events with the states of other periods.
