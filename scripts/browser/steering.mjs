@@ -56,6 +56,31 @@ await test('steering: Raft overwrites an uncommitted entry', async () => {
   await runDownload(page);
 });
 
+await test('steering: TCP repairs a loss, and a cut stalls it', async () => {
+  const page = await open(await serve('raft/by-hand', '--set', 'network.transport=tcp'));
+  await stepTo(page, /n0 got operation/);
+  assert.match(await page.innerText('.inspector'), /Lose takes only the first segment/);
+  await click(page, /^Lose append from n0 to n1/);
+  assert.match(await page.innerText('.steering'), /TCP sends it again/);
+  assert.doesNotMatch(await page.innerText('.viewer'), /\blost\b/);
+  await click(page, /^Delay append from n0 to n2/);
+  await enter(page, 'Time', '1 s');
+  await row(page, 'n0').click();
+  await click(page, 'Cut off');
+  await enter(page, 'Time', '1.5 s');
+  await row(page, 'n0').click();
+  assert.match(await page.innerText('.stalls'), /stalled connection from n0 to n1, since 1.02 s/);
+  assert.match(await page.innerText('.inspector'), /from n0 to n1.*waits in a stalled connection; not delivered/);
+  assert.ok(await page.locator('.stage .stall').count() > 0);
+  await page.screenshot({ path: `${folder}/steered-tcp.png` });
+  await click(page, 'Network');
+  assert.equal(await page.locator('.overlay .stall').count(), await page.locator('.stalls p').count());
+  await click(page, 'Heal');
+  await enter(page, 'Time', '4.9 s');
+  assert.equal(await page.locator('.overlay .stall').count(), 0);
+  await runDownload(page);
+});
+
 await test('steering: two carts diverge and merge', async () => {
   const page = await open(await serve('crdt/book-cart', '--set', 'nodes=2', '--set', 'workload={}'));
   const carts = () => page.locator('.states td:last-child').allInnerTexts();

@@ -79,6 +79,7 @@ mod shown;
 mod shrink;
 mod shrink_cause;
 mod spans;
+mod stalls;
 mod state;
 mod stored_files;
 mod swarms;

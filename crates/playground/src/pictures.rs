@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 const LINKS_MAX: u32 = 1_000;
 const TOPOLOGIES_MAX: usize = 50;
 
-/// The viewer's data, with the topology and the roles that only the report knows.
+/// The viewer's data, with the topology, the transport and the roles that only the report knows.
 pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> Value {
     let mut data = viewer_data(trace, run_info);
     for lane in data["lanes"].as_array_mut().into_iter().flatten().filter(|lane| lane["role"].is_null()) {
@@ -27,6 +27,9 @@ pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> 
         lane["role"] = role.into();
     }
     data["topologies"] = topologies(&report.outcome).into();
+    if report.plan.network.has_tcp() {
+        data["hasTcp"] = true.into();
+    }
     data
 }
 

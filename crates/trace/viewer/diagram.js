@@ -15,6 +15,7 @@ const TOP = 34;
 const AXIS_HEIGHT = 36;
 export const ARROWS_MAX = 800;
 const LABELLED_MAX = 160;
+export const LABELLED_STALLS_MAX = 12;
 export const ROLE_COLOURS = ['#f0e442', '#56b4e9', '#cc79a7'];
 
 /** @type {(line: Box) => string} */
@@ -24,13 +25,13 @@ export const cross = (x, y, size) => segment([x - size, y - size, x + size, y + 
 /** @type {<Item>(items: Item[], count: number) => Item[]} Keeps at most `count` items, evenly spread. */
 export const thinned = (items, count) => items.filter((_, index) => index % Math.ceil(items.length / count) === 0);
 
-/** @type {(kind: Kind, line: Box, message?: Partial<Message>, size?: number) => Element} */
-export function arrow({ colour, dashes, isHollow, isOpen }, line, { loss, isCopy } = {}, size = 9) {
+/** @type {(kind: Kind, line: Box, message?: Partial<Message>, size?: number, lead?: Box) => Element} `lead` precedes `line`. */
+export function arrow({ colour, dashes, isHollow, isOpen }, line, { loss, isCopy } = {}, size = 9, lead = undefined) {
   const [x1, y1, x, y] = line, length = Math.hypot(x - x1, y - y1) || 1;
   const [dx, dy] = [((x - x1) / length) * size, ((y - y1) / length) * size];
   const head = `M${x - dx - 0.42 * dy} ${y - dy + 0.42 * dx}L${x} ${y}L${x - dx + 0.42 * dy} ${y - dy - 0.42 * dx}${isOpen ? '' : 'z'}`;
   return shape('g.arrow', { color: colour },
-    shape('path', { d: segment(line), 'stroke-dasharray': isCopy ? '1 3' : dashes }),
+    shape('path', { d: (lead ? segment(lead) : '') + segment(line), 'stroke-dasharray': isCopy ? '1 3' : dashes }),
     shape(loss || isOpen ? 'path' : isHollow ? 'path.hollow' : 'path.solid', { d: loss ? cross(x, y, size / 2) : head }));
 }
 
@@ -61,17 +62,18 @@ export class Diagram {
     this.until = scene.scale.time(this.placeAt(width));
     this.labels = new Labels([this.left, 0, width - 2, this.height]);
     const messages = scene.messages.filter((message) => message.sender.at <= this.until && scene.endOf(message) >= this.from);
-    const arrows = thinned(messages, ARROWS_MAX).map((message) => ({ message, line: this.#lineOf(message) }));
+    const arrows = thinned(messages, ARROWS_MAX).map((message) => ({ message, ...this.#legsOf(message) }));
     this.note = arrows.length < messages.length ? `${arrows.length} of ${messages.length} messages are drawn; zoom in to see all.` : '';
-    this.#targets.push(...arrows);
-    if (arrows.length <= LABELLED_MAX) this.labels.lines.push(...arrows.map(({ line }) => line));
+    const legs = arrows.flatMap(({ message, line, lead }) => (lead ? [lead, line] : [line]).map((leg) => ({ message, line: leg })));
+    this.#targets.push(...legs);
+    if (arrows.length <= LABELLED_MAX) this.labels.lines.push(...legs.map(({ line }) => line));
     // Labels get their places in this order.
     const [axis, marks, operations] = [this.#axis(), this.#marks(), this.#operations()];
-    const [roles, partitions, lines] = [this.#roles(), this.#partitions(), this.#lines()];
-    if (arrows.length <= LABELLED_MAX && this.gap >= 36) this.#labelMessages(arrows);
+    const [roles, partitions, stalls, lines] = [this.#roles(), this.#partitions(), this.#stalls(), this.#lines()];
+    if (arrows.length <= LABELLED_MAX && this.gap >= 36) this.#labelMessages(legs);
     const isDense = this.gap < 20 || arrows.length > LABELLED_MAX;
-    const drawn = shape(isDense ? 'g.dense' : 'g', arrows.map(({ message, line }) => arrow(message.kind, line, message, isDense ? 4.5 : 9)));
-    this.shapes = [shape('g', axis, roles, partitions, lines, drawn, operations, marks), this.#names()];
+    const drawn = shape(isDense ? 'g.dense' : 'g', arrows.map(({ message, line, lead }) => arrow(message.kind, line, message, isDense ? 4.5 : 9, lead)));
+    this.shapes = [shape('g', axis, roles, partitions, stalls, lines, drawn, operations, marks), this.#names()];
   }
 
   /** @param {number} time */
@@ -106,17 +108,29 @@ export class Diagram {
     return this.labels.add([text], starts.flatMap((start) => baselines.map((baseline) => [start, baseline])), { tone });
   }
 
-  /** @type {(message: Message) => Box} A lost message ends in mid-air, or at the partition that stopped it. */
+  /** @type {(message: Message) => Box} A lost message ends in mid-air, or at the partition that stopped it. So does a pending one. */
   #lineOf(message) {
-    const { from, to, sender, loss, endAt } = message, { lanes, run } = this.scene;
+    const { from, to, sender, loss, endAt, isPending, isStalled } = message, { lanes, run } = this.scene;
     const [x1, y1, x2, y2] = [this.x(sender.at), this.y(from), this.x(this.scene.endOf(message)), this.y(to)];
-    let part = loss ? 1 - (0.3 * this.gap) / Math.abs(y2 - y1) : 1;
-    const partition = loss && run.data.partitions.find((one) => one.from <= endAt && sender.at < one.until && separates(one, from, to));
+    let part = loss || isPending ? 1 - (0.3 * this.gap) / Math.abs(y2 - y1) : 1;
+    const partition = (loss || (isPending && isStalled)) && run.data.partitions.find((one) => one.from <= endAt && sender.at < one.until && separates(one, from, to));
     for (const { node } of partition ? lanes : []) {
       const wall = (this.y(node) - y1) / (y2 - y1) - this.gap / 2 / Math.abs(y2 - y1);
       if (partition && wall > 0 && separates(partition, from, node)) part = Math.min(part, wall);
     }
-    // Dashes along a line that runs far outside the picture are slow to draw.
+    return this.#clipped([x1, y1, x2, y2], part);
+  }
+
+  /** @type {(message: Message) => { line: Box, lead?: Box }} A stalled message first runs to the end of its stall's band. */
+  #legsOf(message) {
+    const { from, to, sender, loss, isPending, endAt } = message, stall = this.scene.run.stallsOf(message).at(-1);
+    if (!stall || loss || isPending) return { line: this.#lineOf(message) };
+    const bend = [this.x(stall.until), this.#bandY(from, to)], lead = this.#clipped([this.x(sender.at), this.y(from), ...bend]);
+    return stall.until > this.scene.run.data.end ? { line: lead } : { lead, line: this.#clipped([...bend, this.x(endAt), this.y(to)]) };
+  }
+
+  /** @type {(line: Box, part?: number) => Box} Dashes along a line that runs far outside the picture are slow to draw. */
+  #clipped([x1, y1, x2, y2], part = 1) {
     const [first, last] = [this.left, this.right + 20].map((edge) => clamp((edge - x1) / (x2 - x1 || 1e-9), 0, part));
     return [first, last].flatMap((share) => [x1 + (x2 - x1) * share, y1 + (y2 - y1) * share]);
   }
@@ -190,6 +204,21 @@ export class Diagram {
     });
   }
 
+  /** @type {(sender: number, receiver: number) => number} A stall lies beside its sender, and further out for a further receiver. */
+  #bandY(sender, receiver) {
+    const lanes = (this.y(receiver) - this.y(sender)) / this.gap;
+    return this.y(sender) + this.gap * (0.42 * Math.sign(lanes) - 0.2 / lanes);
+  }
+
+  #stalls() {
+    const { run, laneOf } = this.scene, bars = this.#bars(run.stalls.filter(({ sender, receiver }) => laneOf.has(sender) && laneOf.has(receiver)));
+    return thinned(bars, ARROWS_MAX).map((bar) => {
+      const { x, width, sender, receiver } = bar, y = this.#bandY(sender, receiver);
+      if (this.gap > 30 && bars.length <= LABELLED_STALLS_MAX) this.#labelBar(`stalled to ${run.name(receiver)}`, bar, [y + 4], 'warning');
+      return shape('path.stall', { d: segment([x, y, x + width, y]), 'stroke-width': clamp(this.gap / 14, 1, 5) });
+    });
+  }
+
   #operations() {
     const bars = this.#bars(this.scene.operations);
     return thinned(bars, ARROWS_MAX).map((bar) => {
@@ -259,7 +288,10 @@ export class Diagram {
     const path = bill?.path.filter((ends) => ends.every(([node]) => laneOf.has(node))).map((ends) => segment(ends.flatMap(([node, at]) => [this.x(at), this.y(node)])));
     return [path && shape('path.critical', { d: path.join('') }), x >= this.left && [
       shape('path.cursor', { d: segment([x, TOP, x, this.bottom]) }),
-      own.filter(passes).slice(0, ARROWS_MAX).map((message) => arrow(message.kind, this.#lineOf(message), message)),
+      own.filter(passes).slice(0, ARROWS_MAX).map((message) => {
+        const { line, lead } = this.#legsOf(message);
+        return arrow(message.kind, line, message, undefined, lead);
+      }),
       step && laneOf.has(step.node) && shape('circle.cursor', { cx: x, cy: this.y(step.node), r: 7 }),
     ]];
   }

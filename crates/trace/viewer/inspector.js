@@ -22,11 +22,26 @@ function valueRow({ name, text, old }) {
   return (text || old) && element('p', element('b', `${name} `), shown);
 }
 
+const LOSS_NOTES = new Map([['loss', 'lost'], ['reset', 'lost: connection reset'], ['cancelled', 'withdrawn by its sender']]);
+
+/** @type {(run: Run, message: Message, time: number) => string} */
+function fateNote(run, message, time) {
+  const { loss, isPending, endAt } = message, stalls = run.stallsOf(message).filter(({ from }) => from <= time);
+  const notes = [
+    stalls.length > 0 && `${stalls.some(({ until }) => time < until) && (isPending || time < endAt) ? 'waits' : 'waited'} in a stalled connection`,
+    isPending && 'not delivered by the end of the run',
+    loss && (LOSS_NOTES.get(loss) ?? `lost: ${loss}`),
+  ].filter(Boolean);
+  return notes.length ? ` (${notes.join('; ')})` : '';
+}
+
 export class Inspector {
   #sentence = element('p.sentence', { tabindex: 0, role: 'region', 'aria-label': 'Step', 'aria-live': 'polite' });
   #items = element('div.items', { tabindex: 0, role: 'region', 'aria-label': 'Messages and operations' });
   #delay = input('Delay', { value: '100 ms', size: 6 });
   #delayRow = element('label', 'A delay takes ', this.#delay);
+  #tcpHint = element('small', 'Over TCP, Lose takes only the first segment of a message, which TCP sends again.');
+  #stalls = element('div.stalls');
   #declared = element('div');
   #private = element('div');
   #details = element('details', element('summary', 'Fields, timers and disk'), this.#private);
@@ -36,9 +51,9 @@ export class Inspector {
     this.actions = actions;
     this.controls = new NodeControls(actions);
     this.node = element('div.inspector', this.controls.node,
-      element('div', this.#sentence, this.#items, this.#delayRow),
+      element('div', this.#sentence, this.#items, this.#delayRow, this.#tcpHint),
       element('div', this.controls.timers,
-        element('div.items', { tabindex: 0, role: 'region', 'aria-label': 'State of the node' }, this.#declared, this.#details)));
+        element('div.items', { tabindex: 0, role: 'region', 'aria-label': 'State of the node' }, this.#stalls, this.#declared, this.#details)));
   }
 
   /** @param {Run} run */
@@ -51,7 +66,7 @@ export class Inspector {
     const { step, index, time } = cursor;
     const last = run.steps[index], text = step ? run.describe(step) : last ? `After the step at ${formatTime(last.at)}: ${run.describe(last)}` : 'Before the first step';
     fill(this.#sentence, element('b', `${formatTime(time)} `), text);
-    const inFlight = run.messages.filter(({ sender, receiver, endAt }) => sender.index <= index && (receiver ? receiver.index > index : endAt > time));
+    const inFlight = run.messages.filter(({ sender, receiver, endAt, isPending }) => sender.index <= index && (receiver ? receiver.index > index : isPending || endAt > time));
     const messages = [...new Set([chosen, step?.input, ...step?.sent ?? [], ...inFlight])].filter((message) => message !== undefined);
     const open = new Set(run.data.operations.filter(({ from, until }) => from <= time && time <= until).map(({ id }) => id));
     const operations = run.data.operations.filter(({ id, hasLabel }) => hasLabel && (id === step?.operation || open.has(id)));
@@ -60,12 +75,14 @@ export class Inspector {
     fill(this.#items,
       messages.slice(0, LISTED_MAX).map((message) => element(message === chosen ? 'div.item.selected' : 'div.item',
         element('small', message === step?.input ? (message.loss ? 'missed' : 'got') : message.sender === step ? 'sent' : 'in flight'),
-        element('span', element('b', run.describeMessage(message)), message.content && `: ${message.content}`, message.loss && (message.loss === 'loss' ? ' (lost)' : ` (lost: ${message.loss})`)),
+        element('span', element('b', run.describeMessage(message)), message.content && `: ${message.content}`, fateNote(run, message, time)),
         this.#messageButtons(run, message))),
       operations.slice(0, LISTED_MAX).map((operation) => element('div.item', element('small', `operation ${operation.id}`), element('span', operation.text),
         button('Bill', () => this.actions.showBill(operation), `Bill of operation ${operation.id}`))),
       unlisted > 0 && element('small', `and ${unlisted} more`));
     this.#delayRow.hidden = !this.actions.steer || Boolean(run.data.programNames) || !messages.length;
+    this.#tcpHint.hidden = this.#delayRow.hidden || !run.data.hasTcp;
+    this.#showStalls(run, time, node);
     this.#showState(run, cursor, node);
     this.controls.show(run, cursor, node);
   }
@@ -85,6 +102,14 @@ export class Inspector {
     };
     const name = run.describeMessage(message);
     return [button('Lose', () => steer(at, { lose: kind.name, ...choice() }), `Lose ${name}`), button('Delay', delay, `Delay ${name}`)];
+  }
+
+  /** @type {(run: Run, time: number, node: number) => void} */
+  #showStalls(run, time, node) {
+    const stalls = run.stallsAt(time).filter(({ sender, receiver }) => sender === node || receiver === node);
+    fill(this.#stalls, stalls.slice(0, LISTED_MAX).map(({ sender, receiver, from }) =>
+      element('p', element('b', 'stalled '), `connection from ${run.name(sender)} to ${run.name(receiver)}, since ${formatTime(from)}`)),
+    stalls.length > LISTED_MAX && element('small', `and ${stalls.length - LISTED_MAX} more`));
   }
 
   /** @type {(run: Run, cursor: Cursor, node: number) => void} */

@@ -1,13 +1,13 @@
 // Draws one moment of a scene: the nodes in a ring or in their topology, and the messages between them.
 
-import { ARROWS_MAX, ROLE_COLOURS, arrow, cross, segment, thinned } from './diagram.js';
+import { ARROWS_MAX, LABELLED_STALLS_MAX, ROLE_COLOURS, arrow, cross, segment, thinned } from './diagram.js';
 import { shape } from './elements.js';
 import { Labels, widthOf } from './labels.js';
 import { placeNodes } from './layout.js';
 import { GROUP, separates } from './run.js';
 import { clamp, formatTime } from './time.js';
 
-/** @import { Cursor, Lane, Message, Partition, Period } from './run.js' */
+/** @import { Cursor, Lane, Message, Partition, Period, Stall } from './run.js' */
 
 /** With more nodes, a full mesh has no lines, and only the selected node has a caption. */
 const DETAILED_NODES_MAX = 9;
@@ -57,14 +57,28 @@ export class Network {
       return shape(isCut ? 'path.failure' : 'path.link', { d: segment([...this.#centre(one), ...this.#centre(other)]) });
     });
     const nodes = lanes.map((lane) => this.#node(lane, cursor, lane.node === selected, partitions, labels));
-    const inFlight = messages.filter((one) => one.sender.index <= index && (endOf(one) > time || (one.receiver?.index ?? -1) > index));
+    const stalled = run.stallsAt(time).filter(({ sender, receiver }) => this.#centres.has(sender) && this.#centres.has(receiver));
+    const stalls = thinned(stalled, ARROWS_MAX).map((stall) => this.#stall(stall, stalled.length <= LABELLED_STALLS_MAX ? labels : undefined));
+    const inFlight = messages.filter((one) => one.sender.index <= index && (one.isPending || endOf(one) > time || (one.receiver?.index ?? -1) > index));
     const shown = [...new Set([step?.input ?? [], step?.sent ?? [], inFlight].flat())].filter((one) => passes(one) && one.from !== one.to);
     this.#flying = [];
     const arrows = thinned(shown, ARROWS_MAX).map((message) => this.#message(message, time, message === chosen));
     for (const { message: { kind }, point: [x, y] } of shown.length <= NAMED_MESSAGES_MAX ? this.#flying : []) {
       labels.add([kind.name], [[x + 10, y - 8], [x + 10, y + 18], [x - 10 - widthOf([kind.name]), y + 18]], { colour: kind.textColour });
     }
-    return [links, nodes, arrows, labels.shapes];
+    return [links, stalls, nodes, arrows, labels.shapes];
+  }
+
+  /** @type {(stall: Stall, labels?: Labels) => Element} Hatches the sender's part of the link, on the side that its messages take. */
+  #stall({ sender, receiver }, labels) {
+    const [[x1, y1], [x2, y2]] = [this.#centre(sender), this.#centre(receiver)];
+    const length = Math.hypot(x2 - x1, y2 - y1) || 1, [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
+    /** @type {(share: number, aside: number) => number[]} */
+    const along = (share, aside) => [x1 + dx * length * share - dy * aside, y1 + dy * length * share + dx * aside];
+    const text = `stalled to ${this.scene.run.name(receiver)}`, width = widthOf([text]);
+    const places = [0.36, 0.44, 0.28].map((share) => along(share, 16 + (Math.abs(dy) * width) / 2));
+    labels?.add([text], places.map(([x, y]) => [x - width / 2, y + 4]), { tone: 'warning' });
+    return shape('path.stall', { d: segment([...along(0, 5), ...along(0.48, 5)]), 'stroke-width': this.isDetailed ? 6 : 3 });
   }
 
   /** @type {(lane: Lane, cursor: Cursor, isSelected: boolean, partitions: Partition[], labels: Labels) => Element} */
@@ -94,13 +108,15 @@ export class Network {
       status === 'down' && shape('path.fault', { d: cross(x, y, radius * 0.7) }), radius >= 10 && title);
   }
 
-  /** @type {(message: Message, time: number, isChosen: boolean) => Element} A lost message gets halfway. Opposite ones pass each other. */
+  /** @type {(message: Message, time: number, isChosen: boolean) => Element} A lost or pending message gets halfway. Opposite ones pass each other. */
   #message(message, time, isChosen) {
-    const { scale, endOf } = this.scene, [[x1, y1], [x2, y2]] = [this.#centre(message.from), this.#centre(message.to)];
-    const [sent, now, ended] = [message.sender.at, time, endOf(message)].map((at) => scale.place(at));
-    const share = ended > sent ? clamp((now - sent) / (ended - sent), 0, 1) : 1;
+    const { run, scale, endOf } = this.scene, [[x1, y1], [x2, y2]] = [this.#centre(message.from), this.#centre(message.to)];
+    // A stalled message stays at its sender.
+    const leavesAt = run.stallsOf(message).at(-1)?.until ?? message.sender.at;
+    const [sent, now, ended] = [leavesAt, time, endOf(message)].map((at) => scale.place(at));
+    const share = ended > sent ? clamp((now - sent) / (ended - sent), 0, 1) : Number(!message.isStalled);
     const length = Math.hypot(x2 - x1, y2 - y1) || 1, [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-    const size = this.isDetailed ? 12 : 7, first = this.radius + 2 * size, last = message.loss ? length / 2 : length - this.radius;
+    const size = this.isDetailed ? 12 : 7, first = this.radius + 2 * size, last = message.loss || message.isPending ? length / 2 : length - this.radius;
     /** @param {number} distance */
     const along = (distance) => [x1 + dx * distance - dy * 5, y1 + dy * distance + dx * 5];
     const head = first + Math.max(last - first, 0) * share, point = along(head - size / 2);

@@ -8,6 +8,7 @@ import { countBefore } from './time.js';
  * @typedef {{ name: string, colour: string, textColour: string, dashes: string | null, isHollow: boolean, isOpen: boolean }} Kind
  * @typedef {Period & { id: number, node: number, colour: string, text: string, hasLabel: boolean }} Operation Its stay at one node.
  * @typedef {Period & { text: string, sides: number[][], isOneWay: boolean }} Partition
+ * @typedef {Period & { sender: number, receiver: number }} Stall A TCP connection gets no acknowledgement.
  * @typedef {{ text: string, path: [node: number, time: number][][] }} Bill
  *
  * @typedef {object} Recording The states during some periods, or with none from the start.
@@ -38,6 +39,10 @@ import { countBefore } from './time.js';
  * @property {(Period & { node: number, status: string, text: string, colour: string })[]} stretches
  * @property {number[]} steps
  * @property {number[]} messages
+ * @property {Stall[]} [stalls]
+ * @property {number[]} [stalledMessages] By index.
+ * @property {number[]} [pendingMessages]
+ * @property {boolean} [hasTcp]
  * @property {Recording[]} recordings
  * @property {string[]} texts
  * @property {Record<number, Bill>} [bills]
@@ -70,6 +75,8 @@ import { countBefore } from './time.js';
  * @property {string} content
  * @property {boolean} isCopy
  * @property {boolean} isOpening
+ * @property {boolean} isStalled Whether it waits in a stalled connection at some time.
+ * @property {boolean} isPending Whether it is in its connection when the run ends, so that `endAt` is no arrival.
  *
  * @typedef {{ index: number, time: number, step: Step | undefined }} Cursor After the step of this index; `step` is unset between steps.
  * @typedef {{ name: string, text: string, old: string | undefined }} Value `old` is set if the cursor's step changed it.
@@ -131,7 +138,11 @@ export class Run {
     this.messages = rowsOf(data.messages, 11).map(([sender, receiver, from, to, flight, kind, loss, fields, content, isCopy, isOpening]) => ({
       sender: this.steps[sender], receiver: this.steps[receiver], from, to, endAt: this.steps[sender].at + flight, kind: data.kinds[kind],
       loss: texts[loss], fields: texts[fields], content: texts[content], isCopy: isCopy === 1, isOpening: isOpening === 1,
+      isStalled: false, isPending: false,
     }));
+    for (const index of data.stalledMessages ?? []) this.messages[index].isStalled = true;
+    for (const index of data.pendingMessages ?? []) this.messages[index].isPending = true;
+    this.stalls = data.stalls ?? [];
     for (const message of this.messages) {
       message.sender.sent.push(message);
       if (message.receiver?.node === message.to) message.receiver.input ??= message;
@@ -210,6 +221,18 @@ export class Run {
   /** @type {(cursor: Cursor, group: number) => boolean} */
   isRecorded({ time }, group) {
     return Boolean(this.#histories(time, group));
+  }
+
+  /** @param {number} time */
+  stallsAt(time) {
+    return this.stalls.filter(({ from, until }) => from <= time && time < until);
+  }
+
+  /** @param {Message} message The stalls that it waits for, in order of time. */
+  stallsOf({ isStalled, isPending, loss, from, to, sender: { at }, endAt }) {
+    if (!isStalled) return [];
+    return this.stalls.filter((stall) => stall.sender === from && stall.receiver === to && at < stall.until
+      && (isPending || endAt >= (loss === 'cancelled' ? stall.from : stall.until)));
   }
 
   /** @param {number} node */

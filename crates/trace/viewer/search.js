@@ -42,7 +42,7 @@ export class Search {
     if (step.log && step.node >= 0 && !this.field.value.trim()) return `${run.name(step.node)}  ${step.log}`;
     const values = step.changesState && !step.log ? run.values({ index: step.index, time: step.at, step }, step.node, GROUP.declared) : [];
     const changes = values.filter(({ old }) => old !== undefined).map(({ name, text }) => `${name} ${text}`);
-    const contents = new Set([step.input?.content, ...step.sent.flatMap(({ content, loss }) => [content, loss && 'lost'])]);
+    const contents = new Set([step.input?.content, ...step.sent.flatMap(({ content, loss, isStalled }) => [content, isStalled && 'stalled', loss && (loss === 'cancelled' ? 'withdrawn' : 'lost')])]);
     return [run.describe(step), ...changes, ...contents].filter(Boolean).join(' · ');
   }
 

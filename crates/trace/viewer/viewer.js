@@ -327,8 +327,9 @@ export class Viewer {
     const option = (text, checked, change, sample) => element('label', input(text, { type: 'checkbox', checked, onchange: ({ target }) => change(target.checked) }), sample, text);
     const kinds = this.run.data.kinds.map((kind) => {
       const sent = this.run.messages.filter((one) => one.kind === kind && !one.isCopy && lanes.has(one.from) && lanes.has(one.to));
-      const lost = sent.filter(({ loss }) => loss).length;
-      return sent.length > 0 && option(`${kind.name} ${sent.length}${lost ? `, ${lost} lost` : ''}`, !hidden.has(kind.name), (isOn) => {
+      const withdrawn = sent.filter(({ loss }) => loss === 'cancelled').length, lost = sent.filter(({ loss }) => loss).length - withdrawn;
+      const counts = [sent.length, lost && `${lost} lost`, withdrawn && `${withdrawn} withdrawn`].filter(Boolean).join(', ');
+      return sent.length > 0 && option(`${kind.name} ${counts}`, !hidden.has(kind.name), (isOn) => {
         hidden[isOn ? 'delete' : 'add'](kind.name);
         this.filter({});
       }, shape('svg', { width: 32, height: 12, 'aria-hidden': 'true' }, arrow(kind, [1, 6, 30, 6])));
