@@ -28,6 +28,9 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
 
+/// Up to this many sentences about stalls matter as much as faults. A lossy link has many more.
+const RARE_STALLS_MAX: usize = 8;
+
 /// A sentence of the story, and when it happens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sentence {
@@ -61,8 +64,9 @@ fn tell(
         let order = if has_programs(trace) { 0 } else { trace.events_before_fault(timed) };
         Some(Clause::standalone(*at, order, fault_sentence(trace, fault)?))
     }));
-    let stalls = stalls::stall_sentences(trace).into_iter();
-    clauses.extend(stalls.map(|(at, text)| Clause { is_routine: true, ..Clause::standalone(at, usize::MAX, text) }));
+    let stalls = Vec::from_iter(stalls::stall_sentences(trace).into_iter().filter(|(at, _)| *at <= end));
+    let is_routine = stalls.len() > RARE_STALLS_MAX;
+    clauses.extend(stalls.into_iter().map(|(at, text)| Clause { is_routine, ..Clause::standalone(at, usize::MAX, text) }));
     if !has_programs(trace) {
         clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
     }
