@@ -59,7 +59,7 @@ async function compareWithCommand(page) {
 
 await test('first screen: block a commit', async () => {
   const page = await open(await serve('commit/cost', '--set', 'n=3'), { viewport }), before = await colours(page);
-  assert.deepEqual((await page.locator('.control .value').allInnerTexts()).slice(0, 3), ['3', '1', '4']);
+  assert.deepEqual((await page.locator('.control .value').allInnerTexts()).slice(0, 4), ['3', '1ms', '1', '4']);
   assert.match(await page.textContent('.names') ?? '', /n2participantn3coordinator/);
   assert.match(await mark(page, 'Progress'), /^held/);
   await stepTo(page, /n[12] .*sent vote/);
