@@ -122,6 +122,9 @@ impl Raft {
             return ctx.send(from, Message::Vote(Vote { leader: self.leader, ..self.refusal() }));
         }
         self.observe_term(ctx, term);
+        if is_transfer {
+            self.note_transfer_election(from, term);
+        }
         // "Reply false if term < currentTerm." "If votedFor is null or candidateId, and candidate's log is at least as up-to-date
         // as receiver's log, grant vote."
         let can_vote = self.voted_for.is_none_or(|candidate| candidate == from);

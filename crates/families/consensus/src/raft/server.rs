@@ -9,6 +9,7 @@ use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
 use super::options::{Mistake, Options, ReadMode};
 use super::reordering::EarlyAppends;
+use super::transfer::UnconfirmedTransfer;
 use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
@@ -76,8 +77,7 @@ pub struct Raft {
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied. The value is this server's term when the request arrived.
     pub(super) unanswered_operations: ChunkMap<OpId, Term>,
-    /// The (operation, target) of a leadership transfer whose outcome was still unknown when this server stepped down.
-    pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
+    pub(super) unconfirmed_transfer: Option<UnconfirmedTransfer>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -395,7 +395,7 @@ impl Raft {
             ctx.cancel_timer(Timer::QuorumCheck);
             ctx.cancel_timer(Timer::Transfer);
             self.has_recent_leader_contact = false;
-            self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| Some((transfer.operation?, transfer.to)));
+            self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| transfer.unconfirmed(self.term));
             // Queued commands move to `waiting_requests`. Remove them here, so that their clients are not redirected twice.
             for (operation, _) in &leader.queued_commands {
                 self.unanswered_operations.remove(operation);
@@ -415,7 +415,7 @@ impl Raft {
         if !self.is_member {
             // A non-member never learns how its leadership transfer ended, so redirect the operator. Clients whose commands are
             // in the log are not redirected, because those commands may still commit.
-            operations.extend(self.unconfirmed_transfer.take().map(|(operation, _)| operation));
+            operations.extend(self.unconfirmed_transfer.take().map(|transfer| transfer.operation));
         }
         for operation in operations {
             match self.leader {

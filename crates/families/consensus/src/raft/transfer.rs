@@ -17,6 +17,27 @@ pub(super) struct Transfer {
     /// The operator's request, which awaits a response. `None` if the leader hands over because it no longer votes (§4.2.2).
     pub(super) operation: Option<OpId>,
     has_sent_timeout_now: bool,
+    /// Whether no earlier transfer of this term has sent TimeoutNow.
+    is_first: bool,
+}
+
+/// An operator's transfer whose outcome was still unknown when the leader stepped down.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct UnconfirmedTransfer {
+    pub(super) operation: OpId,
+    to: NodeId,
+    /// The term of the election that this transfer's TimeoutNow starts, unless another transfer may have started that too.
+    election_term: Option<Term>,
+    /// Whether the target is known to have started that election. Only then is its leadership newer than the request.
+    has_caused_election: bool,
+}
+
+impl Transfer {
+    /// What remains of the transfer when the leader of `term` steps down.
+    pub(super) fn unconfirmed(&self, term: Term) -> Option<UnconfirmedTransfer> {
+        let election_term = (self.has_sent_timeout_now && self.is_first).then_some(term + 1);
+        Some(UnconfirmedTransfer { operation: self.operation?, to: self.to, election_term, has_caused_election: false })
+    }
 }
 
 impl Raft {
@@ -33,7 +54,7 @@ impl Raft {
 
     pub(super) fn start_transfer(&mut self, ctx: Ctx<'_, '_>, to: NodeId, operation: Option<OpId>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        leader.transfer = Some(Transfer { to, operation, has_sent_timeout_now: false });
+        leader.transfer = Some(Transfer { to, operation, has_sent_timeout_now: false, is_first: !leader.is_lease_void });
         if !ctx.options().has_mistake(Mistake::EndlessTransfer) {
             ctx.set_timer(Timer::Transfer, ctx.options().election_max);
         }
@@ -84,12 +105,21 @@ impl Raft {
         }
     }
 
-    /// Called once the next leader is known. Confirms the transfer if `leader` is the target, and otherwise redirects the
-    /// operator to `leader`.
+    /// Notes that `candidate` has started the election of `term` after a TimeoutNow.
+    pub(super) fn note_transfer_election(&mut self, candidate: NodeId, term: Term) {
+        if let Some(transfer) = &mut self.unconfirmed_transfer {
+            transfer.has_caused_election |= transfer.to == candidate && transfer.election_term == Some(term);
+        }
+    }
+
+    /// Called once the next leader is known. Confirms the transfer if that has made `leader` the leader. Otherwise redirects the
+    /// operator, because a late message may come from a target that was deposed again before the request.
     pub(super) fn answer_transfer_request(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
         match self.unconfirmed_transfer.take() {
-            Some((operation, to)) if to == leader => ctx.reply(operation, Response::Done),
-            Some((operation, _)) => ctx.redirect(operation, leader),
+            Some(transfer) if transfer.to == leader && transfer.has_caused_election => {
+                ctx.reply(transfer.operation, Response::Done)
+            }
+            Some(transfer) => ctx.redirect(transfer.operation, leader),
             None => {}
         }
     }
