@@ -145,6 +145,10 @@ impl<'a> Assignment<'a> {
 
     /// Returns the child of `node` that `segment` selects. A missing key is created as an empty table.
     fn descend<'n>(&self, node: &'n mut SyntaxNode, segment: &PathSegment<'_>) -> ParseResult<&'n mut SyntaxNode> {
+        // A word such as "tcp" is short for a table with that key and no options.
+        if matches!((segment, &node.content), (PathSegment::Key(name), Content::Text(word)) if word == name) {
+            node.content = Content::Table(Vec::new());
+        }
         let kind = node.kind();
         match (segment, &mut node.content) {
             (PathSegment::Key(name), Content::Table(entries)) => {
