@@ -113,6 +113,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(tcp) = self.tcp.take() else { return };
         for (parcel, at) in tcp.connections.complete_messages() {
             let Parcel { arrival, sending } = &tcp.parcels[parcel as usize];
+            self.recorder.record(|trace| trace.reschedule(sending.header.message, at));
             self.record_latency(arrival.key.at(at.0), *sending);
         }
         for since in tcp.connections.needless_stalls(&self.links, &self.partitions) {
@@ -157,6 +158,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // For all that the observers know, the message stays in flight until the run ends.
         let delay = Ok(Time(self.run.duration).since(self.now));
         self.emit(WorldEvent::Sent(Sent { header, class: Some(class), bytes: wire_bytes, delay, is_queued: true, content }));
+        self.recorder.log(|log| log.postpone(header.message, Time::NEVER));
         let urgent_kinds = &self.tcp.as_ref().expect("the path has TCP").urgent_kinds;
         let priority = urgent_kinds.iter().position(|kind| *kind == usize::from(header.kind)).unwrap_or(urgent_kinds.len());
         let extra_delay = fate.map_or(0, |transit: Transit| transit.delay);
@@ -263,14 +265,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         delivered
     }
 
-    /// Removes a parcel, and tells a trace how the message has spent its time.
+    /// Removes a parcel, and tells the wait graph how the message has spent its time.
     #[inline]
     fn take_parcel(&mut self, Ended { parcel, bill }: Ended) -> Parcel<A::Message> {
         let parcel = self.tcp().parcels.remove(parcel as usize);
         let header = parcel.sending.header;
-        self.recorder.record(|trace| trace.reschedule(header.message, self.now));
         if let Some(bill) = bill {
-            self.recorder.waits(|waits| waits.leave_connection(self.now, header, &stages_of(&bill), bill.flight));
+            self.recorder
+                .waits(|waits| waits.leave_connection(self.now, header, &stages_of(&bill), (bill.flight, bill.reception)));
         }
         parcel
     }
@@ -284,6 +286,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     fn time_arrival(&mut self, Parcel { mut arrival, sending }: Parcel<A::Message>, at: Time) -> Arrival<A::Message> {
         arrival.key = arrival.key.at(at.0);
+        self.recorder.record(|trace| trace.reschedule(sending.header.message, at));
         self.record_latency(arrival.key, sending);
         if let DueEvent::Event(Event::HopArrival(number)) = arrival.event {
             self.time_hop(number, arrival.key);

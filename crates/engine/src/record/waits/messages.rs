@@ -18,13 +18,20 @@ impl WaitRecorder {
         self.enters_connection = true;
     }
 
-    /// Adds the steps of a message that leaves its connection `now`: the `stages` and the `flight`, each with its length.
-    pub(crate) fn leave_connection(&mut self, now: Time, header: MessageHeader, stages: &[(Delay, Nanos)], flight: Nanos) {
+    /// Adds the steps of a message that leaves its connection `now`: the `stages` at its sender, the `flight` and the `reception`.
+    pub(crate) fn leave_connection(
+        &mut self,
+        now: Time,
+        header: MessageHeader,
+        stages: &[(Delay, Nanos)],
+        (flight, reception): (Nanos, Nanos),
+    ) {
         let Some((mut last, next_delay)) = self.messages.remove(&header.message) else { return };
         for &(delay, length) in stages {
             last = self.extend(last, self.graph.step(last).at + length, header.from, delay);
         }
         last = self.push(self.after(last, self.graph.step(last).at + flight, header.to, Delay::Flight));
+        last = self.extend(last, self.graph.step(last).at + reception, header.to, Delay::Reception);
         last = self.extend(last, now, header.to, Delay::LinkOrder);
         self.messages.insert(header.message, (last, next_delay));
     }

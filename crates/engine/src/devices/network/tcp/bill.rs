@@ -22,6 +22,7 @@ pub(crate) struct Bill {
     pub(crate) queue: Nanos,
     pub(crate) transmission: Nanos,
     pub(crate) flight: Nanos,
+    pub(crate) reception: Nanos,
 }
 
 impl Bill {
@@ -31,7 +32,7 @@ impl Bill {
 
     /// Splits the time until the message is complete at `arrival`. `clocks` were read when the completing flight was sent. Each
     /// cause gets at most what those before it leave, because a connection also waits while it transmits.
-    pub(super) fn settle(&mut self, arrival: Time, flight: Nanos, transmission: Nanos, clocks: WaitClocks) {
+    pub(super) fn settle(&mut self, arrival: Time, flight: Nanos, (transmission, reception): (Nanos, Nanos), clocks: WaitClocks) {
         let mut left = arrival.since(self.written_at);
         let mut charge = |time: Nanos| {
             let charged = time.min(left);
@@ -40,6 +41,7 @@ impl Bill {
         };
         self.flight = charge(flight);
         self.transmission = charge(transmission);
+        self.reception = charge(reception);
         self.waits = WaitClocks {
             handshake: charge(clocks.handshake.saturating_sub(self.clocks_at_write.handshake)),
             repair: charge(clocks.repair.saturating_sub(self.clocks_at_write.repair)),
@@ -50,6 +52,6 @@ impl Bill {
 
     /// Charges all time until `now` to the waits of the connection, for a message that never arrives.
     pub(super) fn abandon(&mut self, now: Time, clocks: WaitClocks) {
-        self.settle(now, 0, 0, clocks);
+        self.settle(now, 0, (0, 0), clocks);
     }
 }

@@ -22,6 +22,8 @@ pub(super) struct Flight {
     pub(super) lost: Vec<Range<u64>>,
     pub(super) departure: Time,
     pub(super) latency: Nanos,
+    /// Whether an earlier piece of the same flight has gone ahead.
+    pub(super) follows_piece: bool,
     /// The connection's at the time of sending.
     pub(super) clocks: WaitClocks,
 }
@@ -46,6 +48,7 @@ impl Flight {
         self.burst.bytes -= burst.bytes;
         self.bytes.start = boundary;
         self.carried_count -= count;
+        self.follows_piece = true;
         self.lost.retain(|lost| lost.end > count);
         self.lost.iter_mut().for_each(|lost| *lost = lost.start.saturating_sub(count)..lost.end - count);
         front

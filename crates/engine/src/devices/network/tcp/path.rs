@@ -137,16 +137,22 @@ impl Links {
         self.first_inbound_queue(path.link, path.endpoints.1)
     }
 
-    /// The time to transmit a message if nothing else uses the path: its first packet at each stage, and the rest at the slowest.
-    pub(super) fn transmission_time(&self, path: &Path, wire_bytes: u64) -> Nanos {
+    /// The time to transmit a message if nothing else uses the path, and the time that the receiver's interface adds to that.
+    pub(super) fn transmission_times(&self, path: &Path, wire_bytes: u64) -> (Nanos, Nanos) {
         let to = path.endpoints.1;
-        let inbound = std::iter::successors(self.first_inbound_queue_on(path), |queue| self.next_inbound_queue(*queue, to));
-        let at_sender = [self.egress_on(path), self.link_on(path).and_then(|(_, bandwidth)| bandwidth)];
-        let stages: Vec<Bandwidth> =
-            at_sender.into_iter().flatten().chain(inbound.map(|queue| self.inbound_bandwidth(queue, to))).collect();
         let first_bytes = wire_bytes.min(self.segments_on(path).full_bytes());
-        let of_first: Nanos = stages.iter().map(|stage| stage.transmission_time(first_bytes)).fold(0, Nanos::saturating_add);
-        let of_rest = stages.iter().map(|stage| stage.transmission_time(wire_bytes - first_bytes)).max();
-        of_first.saturating_add(of_rest.unwrap_or(0))
+        // The first packet takes its time at each stage, and the rest that of the slowest.
+        let time_over = |stages: &[Bandwidth]| {
+            let of_first = stages.iter().map(|stage| stage.transmission_time(first_bytes)).fold(0, Nanos::saturating_add);
+            let of_rest = stages.iter().map(|stage| stage.transmission_time(wire_bytes - first_bytes)).max();
+            of_first.saturating_add(of_rest.unwrap_or(0))
+        };
+        let shared_link = self.first_inbound_queue_on(path).filter(|queue| *queue != InboundQueue::Ingress);
+        let own_link = self.link_on(path).and_then(|(_, bandwidth)| bandwidth);
+        let stages = [self.egress_on(path), own_link, shared_link.map(|queue| self.inbound_bandwidth(queue, to))];
+        let mut stages: Vec<Bandwidth> = stages.into_iter().flatten().collect();
+        let transmission = time_over(&stages);
+        stages.extend(self.first_inbound_queue(None, to).map(|ingress| self.inbound_bandwidth(ingress, to)));
+        (transmission, time_over(&stages) - transmission)
     }
 }

@@ -26,6 +26,14 @@ pub(super) struct Ack {
     arrived_count: u64,
 }
 
+impl Ack {
+    /// Whether the segments of `next` follow these in the stream, and keep their pace.
+    fn is_continued_by(&self, next: &Ack, segment: u64) -> bool {
+        let spacing = self.last_at.since(self.at) / (self.bytes / segment).saturating_sub(1).max(1);
+        self.cumulative + next.bytes == next.cumulative && next.at.since(self.last_at) <= spacing.saturating_add(spacing / 2)
+    }
+}
+
 /// Bytes that were lost, which the sender does not know yet.
 #[derive(Clone, Debug)]
 struct Hole {
@@ -193,6 +201,13 @@ impl Sender {
         self.arrived_count += if bytes <= self.segment { 1 } else { bytes.div_ceil(self.segment) };
         let at = self.acks.back().map_or(first_at, |earlier| earlier.at.max(first_at));
         self.acks.push_back(Ack { at, last_at: last_at.max(at), bytes, cumulative, arrived_count: self.arrived_count });
+    }
+
+    /// Joins the acknowledgements of two pieces of a flight, unless something has come between them.
+    pub(super) fn join_last_acks(&mut self) {
+        let later = self.acks.pop_back().expect("the later piece is acknowledged");
+        let earlier = self.acks.pop_back_if(|earlier| earlier.is_continued_by(&later, self.segment));
+        self.acks.push_back(earlier.map_or(later, |earlier| Ack { at: earlier.at, bytes: earlier.bytes + later.bytes, ..later }));
     }
 
     /// Notes that no acknowledgement will come for these bytes of a flight.

@@ -45,8 +45,17 @@ impl Transport<'_> {
         let burst =
             Burst { head: now, tail, bytes: wire_bytes, packet_bytes: segments.full_bytes(), waited: 0, is_divisible: true };
         let clocks = connection.clocks;
-        let mut flight =
-            Flight { connection: id, bytes, carried_count: count, burst, lost: Vec::new(), departure: now, latency: 0, clocks };
+        let mut flight = Flight {
+            connection: id,
+            bytes,
+            carried_count: count,
+            burst,
+            lost: Vec::new(),
+            departure: now,
+            latency: 0,
+            follows_piece: false,
+            clocks,
+        };
         let has_sender_queues = self.links.has_sender_queues(&path);
         if has_sender_queues {
             flight.leave_queue(self.links.pass_sender_queues(&path, burst));
@@ -207,7 +216,7 @@ impl Transport<'_> {
                     bill.settle(
                         arrival + extra,
                         flight.latency.saturating_add(extra),
-                        links.transmission_time(&path, wire_bytes),
+                        links.transmission_times(&path, wire_bytes),
                         flight.clocks,
                     );
                 }
@@ -221,6 +230,9 @@ impl Transport<'_> {
             }
             let times = (arrival_of(run.start) + ack_latency, arrival_of(run.end - 1) + ack_latency);
             connection.sender.expect_ack(times, bytes.end - bytes.start, cumulative);
+            if flight.follows_piece && run.start == 0 {
+                connection.sender.join_last_acks();
+            }
             settled = bytes.end;
         }
         if settled < flight.bytes.end {
