@@ -2,12 +2,9 @@
 
 use crate::one_seed::formatted_metrics;
 use crate::scenario::Steering;
-use quorate_engine::named_steps::StepAction;
 use quorate_run::report::steps::describe_steps;
 use quorate_run::run::{RunFailure, RunReport, Verify, run_seed};
 use serde_json::{Value, json};
-
-const LOSS_OVER_TCP: &str = "Over TCP, only the first segment of a message is lost. TCP sends it again, so the message is late.";
 
 #[inline(never)]
 pub(crate) fn changes(steering: &Steering, steered: &RunReport<'_>) -> Result<Value, RunFailure> {
@@ -17,11 +14,9 @@ pub(crate) fn changes(steering: &Steering, steered: &RunReport<'_>) -> Result<Va
     let changed = steered.metrics.iter().map(|(name, _)| *name).filter(|name| before.get(*name) != after.get(*name));
     let metrics = changed.map(|name| json!({ "name": name, "before": before.get(name), "after": after.get(name) }));
     let steps = describe_steps(steered.plan, &steered.outcome).map(|steps| format!("Steps: {steps}."));
-    let loses = steered.plan.settings.steps.iter().any(|step| matches!(step.action, StepAction::Lose(_)));
-    let repair = (loses && steered.plan.network.has_tcp()).then(|| LOSS_OVER_TCP.to_string());
     Ok(json!({
         "verdict": unsteered.verdict.name(),
         "metrics": Vec::from_iter(metrics),
-        "notes": Vec::from_iter(steering.notes.iter().chain(&steps).chain(&repair)),
+        "notes": Vec::from_iter(steering.notes.iter().chain(&steps)),
     }))
 }

@@ -62,8 +62,7 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     loss: fate.as_ref().err().copied(),
                     is_duplicate: false,
                     is_stalled: false,
-                    // Only its stalls show that a trace has TCP.
-                    is_pending: !trace.stalls.is_empty() && fate.is_ok_and(|at| at >= trace.ended),
+                    is_pending: trace.has_tcp && fate.is_ok_and(|at| at >= trace.ended),
                     had_effect: false,
                 });
             }

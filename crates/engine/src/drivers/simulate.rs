@@ -428,6 +428,7 @@ impl<A: Actor> Simulation<A, Ledger> {
     ) -> Result<(Run<A>, Trace), RunError> {
         self.run()?;
         while self.world.take_due_probe(true) {}
+        self.world.finish_connections();
         let (recorder, nodes) = (std::mem::replace(&mut self.world.recorder, Recorder::new(None)), self.world.run.nodes);
         let run = self.finish();
         let trace = recorder.finish(nodes, &run.outcome, describe_operations(&run.answers));

@@ -7,12 +7,13 @@ use quorate_engine::setup::Setup;
 /// Promises disregard latencies above this quantile.
 const LATENCY_QUANTILE: f64 = 0.999_999;
 
-/// The time of a round trip on the slowest link without faults, in ns.
+/// The time of a round trip on the slowest link without faults, in ns. Over TCP, it includes the handshake.
 pub fn round_trip(scope: &Scope<'_>) -> f64 {
     let setup = scope.job.setup;
     let latencies = setup.network.links.iter().map(|link| link.latency.quantile(LATENCY_QUANTILE));
     let extras = setup.settings.delays_by_kind.values().map(|delay| delay.distribution().quantile(LATENCY_QUANTILE));
-    2.0 * (latencies.fold(0.0, f64::max) + extras.fold(0.0, f64::max))
+    let handshakes = setup.network.links.iter().filter_map(|link| Some(link.transport.tcp()?.handshakes)).max().unwrap_or(0);
+    2.0 * (f64::from(1 + handshakes) * latencies.fold(0.0, f64::max) + extras.fold(0.0, f64::max))
 }
 
 pub fn long_messages() -> Condition {

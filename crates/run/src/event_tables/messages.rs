@@ -88,7 +88,7 @@ fn rows(log: &EventLog) -> Vec<Row<'_>> {
         match *entry {
             LogEntry::Relaying => is_relaying = true,
             LogEntry::Sent(ref message) => {
-                let (arrival, cause) = (message.arrival.ok(), message.arrival.err());
+                let (arrival, cause) = (message.arrival.ok().filter(|at| *at != Time::NEVER), message.arrival.err());
                 let is_relayed = std::mem::take(&mut is_relaying);
                 rows.push(Row { seq, at, message, copy_of: None, is_relayed, arrival, end: cause.map(|_| (seq, at)), cause });
             }

@@ -2,7 +2,7 @@
 
 use crate::run::faults::describe_step;
 use crate::run::simulate;
-use quorate_engine::named_steps::StepEffect;
+use quorate_engine::named_steps::{StepAction, StepEffect};
 use quorate_engine::outcome::Outcome;
 use quorate_scenario::plan::Plan;
 
@@ -11,7 +11,10 @@ pub fn describe_steps(plan: &Plan, outcome: &Outcome) -> Option<String> {
     let describe = |(step, effect): (_, &StepEffect)| {
         format!("{}{}", if effect.count == 0 { "NO EFFECT: " } else { "" }, describe_step(step, effect))
     };
-    Some(Vec::from_iter(steps.map(describe)).join("; ")).filter(|text| !text.is_empty())
+    let loses = plan.settings.steps.iter().any(|step| matches!(step.action, StepAction::Lose(_)));
+    let repair =
+        (loses && plan.network.has_tcp()).then(|| "over TCP only the first segment is lost, and TCP sends it again".to_string());
+    Some(Vec::from_iter(steps.map(describe).chain(repair)).join("; ")).filter(|text| !text.is_empty())
 }
 
 /// For a report of many runs, which keeps no outcomes.

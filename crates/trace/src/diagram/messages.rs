@@ -143,7 +143,7 @@ impl Diagram<'_> {
 
     /// If a partition dropped the message, or held it back over TCP until it was lost, returns the fraction of its line at which it hits the partition's bar.
     fn fraction_before_partition(&self, partitions: &[PartitionBar], arrow: &Arrow, y1: f64, y2: f64) -> Option<f64> {
-        if arrow.loss != Some(DropCause::Partition) && self.trace.stalls.is_empty() {
+        if arrow.loss != Some(DropCause::Partition) && !self.trace.has_tcp {
             return None;
         }
         let (from, to) = (*self.lane_indices.get(&arrow.from)?, *self.lane_indices.get(&arrow.to)?);

@@ -193,7 +193,7 @@ impl EventLog {
         self.add(at, LogEntry::Copied { original, arrival });
     }
 
-    /// Moves the scheduled arrival of a message in flight.
+    /// Moves the scheduled arrival of a message in flight. [`Time::NEVER`] means that none is known.
     pub(crate) fn postpone(&mut self, key: MessageKey, until: Time) {
         match &mut self.entries[self.in_flight[&key]].1 {
             LogEntry::Sent(message) => message.arrival = Ok(until),

@@ -205,6 +205,8 @@ pub struct Trace {
     pub initial_states: Vec<InitialState>,
     /// The faults of the run with their targets resolved, each with the time at which it was applied.
     pub faults: Vec<(Time, Fault)>,
+    /// If so, a message that is still in its connection when the run ends has that end as its arrival.
+    pub has_tcp: bool,
     /// In the order of their beginnings.
     pub stalls: Vec<Stall>,
     pub operations: Vec<TracedOperation>,

@@ -611,6 +611,7 @@ impl<A: Actor> Recording<A> {
         Trace {
             nodes,
             kinds: outcome.ledger.kinds().to_vec(),
+            has_tcp: outcome.ledger.transport.is_some(),
             stalls: self.stalls.finish(),
             selection: self.selection,
             ended: outcome.ended,

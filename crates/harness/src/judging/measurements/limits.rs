@@ -32,7 +32,8 @@ pub fn since_last_fault(time: impl MetricValue, outcome: &Outcome) -> Measured {
 /// For a count of operations after the last fault or repair, which is 0 if there was none.
 pub fn after_last_fault(count: impl MetricValue, outcome: &Outcome) -> Measured {
     let last_request = || outcome.operations.iter().filter_map(|operation| operation.invoked()).max();
-    let is_untried = || outcome.faults().last_disruption().is_some_and(|last_fault| last_request().is_some_and(|at| at < last_fault));
+    let is_untried =
+        || outcome.faults().last_disruption().is_some_and(|last_fault| last_request().is_some_and(|at| at < last_fault));
     limited(count, Limit::LastFaultOnly, |_| is_untried())
 }
 

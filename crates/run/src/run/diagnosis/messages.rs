@@ -6,6 +6,7 @@ use super::{Diagnosis, Symptom, has_faults};
 use crate::run::{MessageAccount, RunReport};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::link::DropCause;
+use quorate_engine::link::LinkClass;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
@@ -126,7 +127,9 @@ fn explain_first_sends(run: &RunReport<'_>, form: &ClosedForm, count: f64) -> Op
 fn explain_needless(run: &RunReport<'_>, account: &MessageAccount<'_>, options: &TunedOptions<'_>) -> Vec<Diagnosis> {
     let (ledger, retries) = (&run.outcome.ledger, account.retries);
     let is_jittery = |class| ledger.delays_over(class).quantile(0.0) != ledger.delays_over(class).quantile(1.0);
-    let can_reorder = ledger.classes().any(|class| is_jittery(class) && !run.plan.settings.is_ordered(ledger.name(class)));
+    let mut datagram_classes =
+        run.plan.links.links.iter().filter(|link| !link.transport.is_tcp()).map(|link| LinkClass::of(link.class));
+    let can_reorder = datagram_classes.any(|class| is_jittery(class) && !run.plan.settings.is_ordered(ledger.name(class)));
     let messages = ledger.between_replicas();
     // One real gap prompts several repeats, too.
     let exceeds_losses = retries.prompted > 4 * messages.lost();

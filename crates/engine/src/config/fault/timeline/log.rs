@@ -59,7 +59,8 @@ impl FaultLog {
 
     pub(crate) fn finish(self, node_count: u32, absent_at_start: NodeSet, links: LinkHistory) -> FaultTimeline {
         let last_fault = self.last_fault.max(links.change_times().max());
-        let timeline = FaultTimeline { node_count, absent_at_start, last_fault, stalls: self.stalls, links, ..FaultTimeline::default() };
+        let timeline =
+            FaultTimeline { node_count, absent_at_start, last_fault, stalls: self.stalls, links, ..FaultTimeline::default() };
         let mut replay = Replay { timeline, open: ChunkMap::new() };
         for node in replay.timeline.absent_at_start.clone().iter() {
             replay.begin(Time::ZERO, Impairment::Absent, node);

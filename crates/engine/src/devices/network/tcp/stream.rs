@@ -27,7 +27,7 @@ pub(crate) struct Write {
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) write: Write,
-    /// The offset behind its last byte. Valid once the message has begun.
+    /// The offset behind its last byte; 0 until the message has begun.
     pub(super) end: u64,
     /// When its last byte leaves the sender; [`Time::NEVER`] until that byte is sent.
     pub(super) departure: Time,
@@ -39,6 +39,12 @@ pub(super) struct Entry {
     is_held: bool,
     /// `None` unless the run records waits.
     pub(super) bill: Option<Box<Bill>>,
+}
+
+impl Entry {
+    fn has_begun(&self) -> bool {
+        self.end > 0
+    }
 }
 
 /// `entries` has the *complete* messages, whose time of arrival is known, then the others that have *begun*, and then those that
@@ -68,12 +74,11 @@ impl Stream {
 
     pub(super) fn push(&mut self, write: Write, bill: Option<Box<Bill>>) {
         assert!(write.bytes > 0, "a message needs a place in the stream");
-        let overtaken = self.entries.range(self.begun_count..);
-        let position = match overtaken.clone().next_back() {
-            Some(last) if last.write.priority > write.priority => {
-                self.begun_count + overtaken.take_while(|other| other.write.priority <= write.priority).count()
-            }
-            _ => self.entries.len(),
+        let stays_ahead = |entry: &Entry| entry.has_begun() || entry.write.priority <= write.priority;
+        let position = if self.entries.back().is_none_or(stays_ahead) {
+            self.entries.len()
+        } else {
+            self.entries.partition_point(stays_ahead)
         };
         let entry =
             Entry { write, end: 0, departure: Time::NEVER, arrival: Time::NEVER, last_run_start: 0, is_held: false, bill };
