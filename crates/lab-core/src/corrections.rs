@@ -4,6 +4,7 @@
 use quorate_engine::fault::Fault;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
+use quorate_engine::workload::{AdminCommand, ClientOperation};
 use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate_harness::metric_info::Nature;
 use quorate_harness::options::OptionValue;
@@ -218,6 +219,12 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 9],
         can_cause: |plan, change| change == Change::Run && limited_stage_count(plan) > 1,
     },
+    Correction {
+        name: "confirmed-transfers",
+        text: "Raft confirms a transfer of leadership only after the election that the transfer has caused",
+        after: [0, 1, 9],
+        can_cause: |plan, change| change == Change::Run && plan.protocol.name == "raft" && may_transfer_leadership(plan),
+    },
 ];
 
 impl Correction {
@@ -283,6 +290,13 @@ fn limited_stage_count(plan: &Plan) -> usize {
         plan.hosts.iter().any(|hosts| hosts.ingress.is_some()),
     ];
     stages.into_iter().filter(|is_limited| *is_limited).count()
+}
+
+fn may_transfer_leadership(plan: &Plan) -> bool {
+    let is_transfer =
+        |operation: &ClientOperation| matches!(operation, ClientOperation::Administer(AdminCommand::TransferLeadership(_)));
+    plan.populations.iter().any(|entry| entry.population.mix.transfers > 0)
+        || plan.workload.iter().any(|planned| is_transfer(&planned.ask))
 }
 
 fn has_token(plan: &Plan) -> bool {
