@@ -90,6 +90,7 @@ mod systems;
 mod table;
 mod table_list;
 mod table_parameters;
+mod tcp;
 mod trace;
 mod tutorial;
 mod understood_files;

@@ -275,6 +275,7 @@ impl CrdtDeclaration for AddWinsSet {
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/alice-and-bob.toml",
         "crdt/set-swarm.toml",
+        "crdt/set-tcp-swarm.toml",
         "crdt/set-healthy-swarm.toml",
         "crdt/set-quiet-swarm.toml",
         "crdt/anti-entropy-swarm.toml",

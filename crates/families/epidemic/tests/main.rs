@@ -11,7 +11,7 @@ use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
     options_for_mistakes: &[("newest-first", &[("max-deltas", OptionValue::Integer(1))])],
-    slow_scenarios: &["gossip/million.toml"],
+    slow_scenarios: &["gossip/million.toml", "gossip/waku.toml"],
     ..Suite::of(&quorate_epidemic::FAMILY)
 };
 

@@ -85,6 +85,7 @@ impl CommitProtocol for Node {
         "commit/side-by-side.toml",
         "commit/slow-participant.toml",
         "commit/swarm.toml",
+        "commit/tcp-swarm.toml",
         "commit/two-phase.toml",
         "commit/wound-first.toml",
         "museum/2pc-coord-forgets.toml",

@@ -170,6 +170,7 @@ impl Declaration for RaftDeclaration {
         "raft/split-votes.toml",
         "raft/steady.toml",
         "raft/swarm.toml",
+        "raft/tcp-swarm.toml",
         "raft/timeout.toml",
         "raft/transactions.toml",
         "raft/wan-failover.toml",

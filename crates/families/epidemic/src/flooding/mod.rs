@@ -41,6 +41,7 @@ impl Declaration for Flooding {
         "gossip/flooding-cost-swarm.toml",
         "gossip/flooding-stress-swarm.toml",
         "gossip/flooding-loss-swarm.toml",
+        "gossip/waku.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

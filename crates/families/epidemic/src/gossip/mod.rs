@@ -58,6 +58,7 @@ impl Declaration for Gossip {
         "gossip/million.toml",
         "gossip/churn.toml",
         "gossip/gossip-swarm.toml",
+        "gossip/gossip-tcp-swarm.toml",
         "gossip/gossip-cost-swarm.toml",
         "world/nemesis.toml",
         "world/regions.toml",

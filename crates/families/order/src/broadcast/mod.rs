@@ -83,6 +83,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             "order/broadcast-best-effort.toml",
             "order/best-effort-swarm.toml",
             "order/best-effort-cost-swarm.toml",
+            "world/transfer.toml",
             "order/broadcast-cost.toml",
             "order/best-effort-stress-swarm.toml",
         ],

@@ -107,6 +107,7 @@ impl Declaration for FixedSequencer {
         "order/sequencer-idle-swarm.toml",
         "order/sequencer-load.toml",
         "order/sequencer-swarm.toml",
+        "order/sequencer-tcp-swarm.toml",
         "order/sequencer-cost-swarm.toml",
         "order/sequencer-takeover-swarm.toml",
         "order/sequencer-turmoil-swarm.toml",

@@ -19,7 +19,7 @@ pub(crate) const NETWORK_SECTION: Section<NetworkPlan, Settings> = section![
     defaulted!("routing", types::ROUTING, "fewest-hops",
         "Whether messages to nodes without a direct link take the shortest path or are lost (\"neighbours\").") => .routing,
     optional("reroute-after", DURATION,
-        "Time after which routes avoid a crashed relay or a cut link, and after which they use it again. Default: never.") => .reroute_after,
+        "Time after which routes avoid a crashed relay or a cut link, and after which they use it again. Default: routes ignore faults.") => .reroute_after,
     defaulted!("transport", TRANSPORT, "datagram",
         "Whether each message travels alone, or in a TCP connection, which repairs loss and keeps the order.").hiding_default() => .link.transport,
     key("priorities", types::MESSAGE_KINDS,
@@ -84,7 +84,7 @@ const SIZE: Codec<u64> = codec(types::BYTES, |value| parse_packet_bytes(value, 1
 
 pub(crate) const TCP: Section<Tcp> = section![
     defaulted!("initial-window", integer!(1_u32..=1_000_000), 10, "Congestion window of a new connection, in segments.") => .initial_window,
-    defaulted!("max-window", SIZE, "4MiB", "Most bytes in flight on a connection.") => .max_window_bytes,
+    defaulted!("max-window", SIZE, "4MiB", "Most bytes in flight on a connection, without headers. One segment always fits.") => .max_window_bytes,
     defaulted!("connections", types::OPENING, "open",
         "Whether connections are open at the start, or each is opened by its first message. After a reset, it always is.") => .opening,
     defaulted!("handshakes", integer!(1_u32..=10), 1, "Round trips that opening a connection takes: 2 with TLS 1.3, and 3 with TLS 1.2.") => .handshakes,
@@ -92,7 +92,7 @@ pub(crate) const TCP: Section<Tcp> = section![
     defaulted!("sharing", types::SHARING, "fair",
         "Whether the connections of a host take turns at its `egress`, or each puts its whole window into one queue.") => .sharing,
     optional("send-buffer", SIZE,
-        "Most bytes that wait in a connection. A message that does not fit is dropped, unless none waits. Default: unlimited.") => .send_buffer_bytes,
+        "Most bytes that wait in a connection, without headers. A message that does not fit is dropped, unless none waits. Default: unlimited.") => .send_buffer_bytes,
 ];
 
 const MATRIX: &[Key] = &[
