@@ -137,9 +137,9 @@ fn a_bottleneck_costs_the_same_at_either_end_and_is_billed_there() {
         let hosts = format!(r#"--set hosts=[{{{interface}="10Mbit/s"}}]"#);
         bill(TRANSFER, &format!("--set network.transport=tcp --set expect.fast=propagation.max<1ms {hosts}"))
     };
-    // The interface idles for 89.2, 77.2, 53.2 and 5.2 ms after the first four flights, and needs 411 ms for all segments.
-    assert_eq!(bill_with("egress"), "window 224, transmission 411, message 50");
-    assert_eq!(bill_with("ingress"), "window 224, message 50, reception 411");
+    // The interface idles for 89.2, 77.2, 53.2 and 5.2 ms after the first four flights, and needs 410.99 ms for all segments.
+    assert_eq!(bill_with("egress"), "window 224, transmission 410, message 50");
+    assert_eq!(bill_with("ingress"), "window 224, message 50, reception 410");
 }
 
 #[test]
