@@ -9,6 +9,7 @@ use crate::base::random::{Probability, lane};
 use crate::base::time::Nanos;
 use crate::config::fault::{BurstLoss, Corruption, Degradation};
 use crate::config::setup;
+use crate::config::transport::TIMEOUT_MARGIN;
 
 /// Each message gets one random number, its `draw`, which determines its latency. Each effect derives an independent value from
 /// the draw by calling [`lane`] with one of these indices.
@@ -43,6 +44,14 @@ pub(crate) struct MessageEffects {
     pub(crate) extra_delay: Nanos,
     pub(crate) duplicated: bool,
     pub(crate) corruption: Option<TransitCorruption>,
+}
+
+impl MessageEffects {
+    /// The further delay of a TCP segment; `None` if it is corrupted. A copy would replace a segment that is held back for long.
+    #[inline]
+    pub(crate) fn delay_of_segment(self) -> Option<Nanos> {
+        self.corruption.is_none().then(|| self.extra_delay.saturating_add(self.reordering_delay.min(TIMEOUT_MARGIN)))
+    }
 }
 
 /// Burst loss follows a two-state (good or bad) Markov chain per link. Maps (sender, receiver) to whether the link is in the bad

@@ -1,5 +1,10 @@
 //! How a link carries messages: one by one, or as the byte stream of a TCP connection.
 
+use crate::base::time::{MILLISECOND, Nanos};
+
+/// Linux adds at least this to the round trip, for its retransmission timeout.
+pub(crate) const TIMEOUT_MARGIN: Nanos = 200 * MILLISECOND;
+
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Transport {
     /// Each message travels alone, and may be lost, duplicated or overtaken.

@@ -8,7 +8,7 @@ use crate::base::random::{lane, mix};
 use crate::base::route::{LinkFault, Route};
 use crate::base::time::{Nanos, Time};
 use crate::config::fault::Degradation;
-use crate::config::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
+use crate::config::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules, MessageEffects};
 
 /// The active degradations, in order of start.
 #[derive(Clone, Debug, Default)]
@@ -185,8 +185,7 @@ impl Degradations {
 impl ActiveDegradation {
     fn apply_to_segment(&mut self, (from, to): Endpoints, draw: u64, leads: bool) -> Option<Nanos> {
         let effects = self.rules.apply(from, to, self.draw(draw), 1, &mut self.burst_states);
-        let intact = effects.filter(|effects| effects.corruption.is_none());
-        let delay = intact.map(|effects| effects.extra_delay.saturating_add(effects.reordering_delay));
+        let delay = effects.and_then(MessageEffects::delay_of_segment);
         self.stats.messages_changed += u64::from(delay.is_none_or(|delay| leads && delay > 0));
         delay
     }

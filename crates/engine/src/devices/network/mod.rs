@@ -365,11 +365,17 @@ impl Links {
 
     /// The delay between a client and its home replica; `None` if the message is lost.
     pub(crate) fn client_delay(&mut self, client: NodeId, draw: u64) -> Option<Nanos> {
-        let Some(delay) = &self.client_delay else { return Some(0) };
-        // Client connections use the loss and reordering rules of the first link.
-        let effects = self.kinds[0].rules.apply(client, client, draw, 1, &mut self.burst_states)?;
+        let (latency, effects) = self.draw_client_link(client, draw)?;
         // Corruption of a client message is always detected, so a corrupted message is lost.
-        effects.corruption.is_none().then(|| delay.sample(draw).saturating_add(effects.reordering_delay))
+        effects.corruption.is_none().then(|| latency.saturating_add(effects.reordering_delay))
+    }
+
+    /// The latency between a client and its home, and what the rules of the first link do there; `None` if they lose the packet.
+    #[inline]
+    fn draw_client_link(&mut self, client: NodeId, draw: u64) -> Option<(Nanos, MessageEffects)> {
+        let Some(delay) = &self.client_delay else { return Some((0, MessageEffects::default())) };
+        let effects = self.kinds[0].rules.apply(client, client, draw, 1, &mut self.burst_states)?;
+        Some((delay.sample(draw), effects))
     }
 
     /// The delay of a client's message between its home replica and another replica, and its packets as they leave the queues. In

@@ -4,7 +4,8 @@ use super::writer::*;
 use crate::support::{probability, simulate};
 use proptest::prelude::*;
 use quorate_effort::effort;
-use quorate_engine::setup::Bandwidth;
+use quorate_engine::latency::Distribution;
+use quorate_engine::setup::{Bandwidth, Reordering};
 use quorate_engine::transport::{Opening, Sharing, Tcp, Transport, TransportCounts};
 
 const SEGMENT: f64 = 1_460.0;
@@ -118,6 +119,17 @@ fn each_lost_segment_is_sent_again_once() {
     assert_near(results.counts().resent_bytes as f64, 20_000.0 * 1_500.0 * 0.05 / 0.95, 0.16);
     let ledger = results.0.outcome.ledger.between_replicas();
     assert_eq!((ledger.sent, ledger.delivered, ledger.bytes), (1, 1, 20_000 * 1_500));
+}
+
+#[test]
+fn reordering_holds_a_connection_back_no_longer_than_until_its_timeout() {
+    for (extra_ms, expected) in [(30, 80.0), (10_000, 250.0)] {
+        let mut experiment = Experiment::new(2, 100.0, like_ns3());
+        let extra = Distribution::Constant { ns: extra_ms * 1_000_000 }.into();
+        experiment.setup.network.links[0].reordering = Some(Reordering { probability: probability(1.0), extra });
+        experiment.send(0, (0, 1), 100);
+        assert_eq!(experiment.run().times(), [expected]);
+    }
 }
 
 #[test]

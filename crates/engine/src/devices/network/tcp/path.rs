@@ -90,7 +90,7 @@ impl Links {
     #[inline]
     pub(super) fn draw_segment(&mut self, now: Time, path: &Path, draw: u64, leads: bool) -> Option<Nanos> {
         let (to_home, draw) = match path.client {
-            Some(client) => (self.client_delay(client, draw)?, lane(draw, HOME_TO_REPLICA_LANE)),
+            Some(client) => (self.draw_segment_to_home(client, draw)?, lane(draw, HOME_TO_REPLICA_LANE)),
             None => (0, draw),
         };
         let Some(link) = path.link else { return Some(to_home) };
@@ -101,8 +101,13 @@ impl Links {
             false => kind.rules.apply(from, to, draw, 1, &mut self.burst_states)?,
         };
         let of_faults = self.degradations.apply_to_segment(Hop { endpoints: path.endpoints, link, route: None }, draw, leads)?;
-        let on_link = kind.delay.sample(draw).saturating_add(effects.reordering_delay).saturating_add(of_faults);
-        effects.corruption.is_none().then(|| to_home.saturating_add(on_link))
+        let on_link = kind.delay.sample(draw).saturating_add(effects.delay_of_segment()?).saturating_add(of_faults);
+        Some(to_home.saturating_add(on_link))
+    }
+
+    fn draw_segment_to_home(&mut self, client: NodeId, draw: u64) -> Option<Nanos> {
+        let (latency, effects) = self.draw_client_link(client, draw)?;
+        Some(latency.saturating_add(effects.delay_of_segment()?))
     }
 
     /// The sender's outgoing interface, if the path passes a limited one.

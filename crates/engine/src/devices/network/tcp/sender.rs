@@ -2,13 +2,11 @@
 
 use super::ranges::ByteRanges;
 use super::window::Window;
-use crate::base::time::{MILLISECOND, Nanos, SECOND, Time};
-use crate::config::transport::Tcp;
+use crate::base::time::{Nanos, SECOND, Time};
+use crate::config::transport::{TIMEOUT_MARGIN, Tcp};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Linux adds at least this to the round trip, for its retransmission timeout.
-const TIMEOUT_MARGIN: Nanos = 200 * MILLISECOND;
 const TIMEOUT_MAX: Nanos = 120 * SECOND;
 /// A segment counts as lost once so many later ones are acknowledged.
 const DUPLICATE_ACKS: u64 = 3;
