@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn a_description_is_split_into_meaning_and_default() {
         let loss = find_key("network.loss").unwrap();
-        assert_eq!(meaning_and_default(loss.key), ("Probability that a message is lost.", Some("0")));
+        assert_eq!(meaning_and_default(loss.key), ("Probability that a message, or a segment of TCP, is lost.", Some("0")));
         assert_eq!(find_key("nodes").unwrap().default(), None);
     }
 }
