@@ -107,7 +107,7 @@ fn a_large_append_does_not_hold_back_the_heartbeats_to_other_followers() {
 #[test]
 #[ignore = "slow: floods among 1,000 nodes"]
 fn cold_and_warm_floods_take_as_long_as_in_waku() {
-    let metrics = json(&["run", "gossip/waku"])["metrics"].take();
+    let metrics = json(&["run", "gossip/waku", "--format", "json"])["metrics"].take();
     assert_near(&metrics["cold_median"], 6.656, 0.2);
     assert_near(&metrics["warm_median"], 1.790, 0.1);
 }
