@@ -23,6 +23,12 @@ const NAMED_BOUND: &str = "--bound with a name instead of a value";
 /// Default number of seeds for each point of a sweep, and for each curve of a distribution.
 const SEEDS_DEFAULT: u64 = 100;
 
+/// A figure and its data.
+pub(crate) struct Figure {
+    pub(crate) svg: String,
+    pub(crate) csv: String,
+}
+
 struct Drawn {
     chart: Chart,
     /// The source of the CSV, which lacks the values that only a mark or a label makes true.
@@ -33,6 +39,19 @@ struct Drawn {
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status, CliError> {
     check_output(flags)?;
+    let Figure { svg, csv } = draw_figure(loader, flags)?;
+    if let Some(data) = &flags.data {
+        write_file(data, &csv)?;
+    }
+    match &flags.out {
+        Some(out) => write_file(out, &svg)?,
+        None => print(&svg)?,
+    }
+    Ok(Status::Held)
+}
+
+/// Draws the figure that the flags describe, and writes no file.
+pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, CliError> {
     let Drawn { mut chart, data, digest } = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
         Subject::Table(path) => table::draw_table(loader, flags, &path)?,
@@ -55,14 +74,7 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
     // The data keeps its own names and units, whatever the labels say.
     let csv = data.to_csv();
     appearance.restyle(&mut chart).map_err(CliError::Input)?;
-    if let Some(data) = &flags.data {
-        write_file(data, &csv)?;
-    }
-    match &flags.out {
-        Some(out) => write_file(out, &chart.to_svg())?,
-        None => print(&chart.to_svg())?,
-    }
-    Ok(Status::Held)
+    Ok(Figure { svg: chart.to_svg(), csv })
 }
 
 /// Whether to draw a metric as a function of a varied key.
