@@ -120,6 +120,7 @@ protocol = "gossip"
 case = "large"
 judge-histories = false
 cases = { small.nodes = 3, large.nodes = 9 }
+axes.length = { use = "short", short = {}, long.duration = "2s" }
 "#;
 
 #[test]

@@ -11,6 +11,7 @@ use quorate_scenario::arithmetic::{Dimension, Quantity};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;
+use quorate_scenario::text::experiment::Design;
 use quorate_scenario::text::short_keys::stands_for;
 use quorate_scenario::units::parse_duration;
 use serde_json::{Value, json};
@@ -67,7 +68,8 @@ type Build<'a> = &'a dyn Fn(&Plan, &[Override]) -> Option<Control>;
 pub(crate) fn controls(scenario: &Scenario<'_>, seed: u64) -> Vec<Value> {
     let plan = &*scenario.plan.for_seed(seed);
     let mut controls = Vec::new();
-    let mut add = |key: &str, build: Build<'_>| controls.extend(control_json(scenario, plan, seed, key, build));
+    let design = Design::of(&scenario.request.source(), &scenario.overrides).unwrap_or_default();
+    let mut add = |key: &str, build: Build<'_>| controls.extend(control_json(scenario, &design, plan, seed, key, build));
     for (name, _) in plan.parameters.iter() {
         add(&format!("parameters.{name}"), &|plan, _| {
             parameter(name, plan.parameters.iter().find(|(other, _)| other == name)?.1)
@@ -92,9 +94,9 @@ pub(crate) fn controls(scenario: &Scenario<'_>, seed: u64) -> Vec<Value> {
 
 /// The chosen step is the value in `plan`, which runs. The steps derive from the scenario without the overrides of this key, so that
 /// they stay in place while the slider moves.
-fn control_json(scenario: &Scenario<'_>, plan: &Plan, seed: u64, key: &str, build: Build<'_>) -> Option<Value> {
-    let (own, others): (Vec<Override>, Vec<Override>) =
-        scenario.overrides.iter().cloned().partition(|set| stands_for(&set.key, key));
+fn control_json(scenario: &Scenario<'_>, design: &Design, plan: &Plan, seed: u64, key: &str, build: Build<'_>) -> Option<Value> {
+    let is_own = |set: &Override| stands_for(&set.key, key) && design.axis_chosen_by(set).is_none();
+    let (own, others): (Vec<Override>, Vec<Override>) = scenario.overrides.iter().cloned().partition(is_own);
     let actual = build(plan, &others);
     let value = actual.as_ref().map(|control| &control.value).or(own.last().map(|set| &set.value))?.clone();
     let written = own.last().and_then(|_| build(&scenario.parse(&others)?.for_seed(seed), &others));

@@ -1,6 +1,7 @@
 //! Stores formulas and comparisons with their names resolved, so that a sweep can compare its cases without its scenario or protocol.
 
 use crate::arithmetic::{Binary, Comparator, Dimension, Node, Number, Origin, Rational, Unary};
+use crate::expect::relative::CASE;
 use crate::expect::{Aggregate, DerivedMetric, Formula, MetricRef, NamedMeasure, RelativeBound, Rule, Statistic, Term};
 use crate::metrics::{parse_unit, unit_name};
 use crate::statistics::LatencyScope;
@@ -149,12 +150,13 @@ fn load_float(bits: &Value) -> Option<f64> {
 
 impl RelativeBound {
     pub fn to_stored(&self) -> Value {
-        let RelativeBound { name, text, measure, reference_case, reference_measure, rule } = self;
+        let RelativeBound { name, text, measure, reference_case, axis, reference_measure, rule } = self;
         json!({
             "name": name,
             "text": text,
             "measure": measure,
             "reference_case": reference_case,
+            "axis": axis,
             "reference_measure": reference_measure,
             "comparator": rule.comparator.symbol(),
             "factor": rule.factor.to_bits(),
@@ -170,6 +172,8 @@ impl RelativeBound {
             text: text("text")?,
             measure: text("measure")?,
             reference_case: text("reference_case"),
+            // Earlier releases had only this axis.
+            axis: text("axis").unwrap_or_else(|| CASE.to_string()),
             reference_measure: text("reference_measure")?,
             rule: Rule {
                 comparator: Comparator::from_symbol(stored["comparator"].as_str()?)?,

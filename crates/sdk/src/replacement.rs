@@ -68,7 +68,7 @@ fn content_of(file: &Path, text: &str) -> Content {
     let is_recording = keys.get("schedule").is_some_and(|schedule| schedule.get("digest").is_some());
     if is_recording || [SHRUNK_HEADER, CHECKPOINT_HEADER].iter().any(|header| text.starts_with(header)) {
         Content::Run
-    } else if has(&"name") && ["schema", "protocol", "duration", "cases", "rows", "columns"].iter().any(has) {
+    } else if has(&"name") && ["schema", "protocol", "duration", "cases", "axes", "rows", "columns"].iter().any(has) {
         Content::Source
     } else {
         Content::Other

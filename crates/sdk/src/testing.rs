@@ -144,7 +144,7 @@ impl ScenarioTest {
         let subjects = expect_success(load_subjects(&loader, &self.flags));
         let [subject] = &subjects[..] else { panic!("the folder has {} scenarios; name one file", subjects.len()) };
         let Subject::Scenario(file, plan) = subject else {
-            panic!("the scenario has several points; choose one, as with set(\"case=NAME\")")
+            panic!("the scenario has several points; choose one, as with set(\"case=NAME\") or set(\"AXIS=NAME\")")
         };
         let scenario = ScenarioInput::new(&loader, file, &self.flags.set);
         let run = |index: u64| -> Result<ScenarioRun, CliError> {

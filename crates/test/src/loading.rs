@@ -16,8 +16,10 @@ pub(crate) fn load(registry: &Registry, path: &Path, overrides: &[Override]) -> 
     let describe = |errors: Errors| errors.plain(&source, &Files::default());
     let design = Design::of(&source, overrides).map_err(describe)?;
     let is_set = |key: &String| overrides.iter().any(|set| set.key == *key);
-    if !design.cases.is_empty() || !design.vary.iter().all(|(key, _)| is_set(key)) {
-        return Err(format!("{name} has several points; choose one, as with set(\"case=NAME\"), or depend on quorate-sdk"));
+    if design.has_open_axis() || !design.vary.iter().all(|(key, _)| is_set(key)) {
+        return Err(format!(
+            "{name} has several points; choose one, as with set(\"case=NAME\") or set(\"AXIS=NAME\"), or depend on quorate-sdk"
+        ));
     }
     let mut files = Files::default();
     for file in text::required_files(&source, overrides).map_err(describe)? {

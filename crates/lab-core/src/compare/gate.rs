@@ -124,6 +124,7 @@ impl Gate<'_> {
             text,
             measure: measure.clone(),
             reference_case: None,
+            axis: quorate_scenario::text::axes::CASE.to_string(),
             reference_measure: measure,
             rule,
         }

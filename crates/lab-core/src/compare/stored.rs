@@ -1,11 +1,10 @@
 //! The comparisons between the cases of a sweep, as `sweep.json` stores them. Judging them needs no scenario and no program.
 
 use super::measured_runs::MeasuredRuns;
-use crate::sweep::{Manifest, Sweep};
+use crate::sweep::{Axis, Manifest, Sweep};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_run::measure::Measure;
 use quorate_scenario::expect::RelativeBound;
-use quorate_scenario::text::cases::CASE;
 use serde_json::{Map, Value, json};
 
 pub struct StoredComparisons {
@@ -25,15 +24,19 @@ impl StoredComparisons {
     /// `None` if the sweep has no cases.
     pub fn to_json(sweep: &Sweep) -> Option<Value> {
         let manifest = &sweep.manifest;
-        let case_axis = manifest.axes.iter().position(|axis| axis.key == CASE)?;
+        if !manifest.axes.iter().any(Axis::is_named) {
+            return None;
+        }
         let all_bounds = sweep.plans().iter().flat_map(|plan| &plan.relative_bounds);
-        let references: ChunkSet<(&str, &str)> =
-            all_bounds.filter_map(|bound| Some((bound.reference_case.as_deref()?, bound.reference_measure.as_str()))).collect();
+        // The setting of each case that a comparison refers to, with the measure that it reads there.
+        let references: ChunkSet<((&str, &str), &str)> = all_bounds
+            .filter_map(|bound| Some(((bound.axis.as_str(), bound.reference_case.as_deref()?), bound.reference_measure.as_str())))
+            .collect();
         let (mut distinct, mut indices, mut points) = (Vec::new(), ChunkMap::new(), Vec::new());
         for (point, plan) in (0..).zip(sweep.plans()) {
-            let (_, case) = manifest.settings(point)[case_axis];
+            let settings = manifest.settings(point);
             let bounds = plan.relative_bounds.iter().filter(|bound| bound.reference_case.is_some());
-            let referred = references.iter().filter(|(reference, _)| *reference == case).map(|(_, text)| *text);
+            let referred = references.iter().filter(|(reference, _)| settings.contains(reference)).map(|(_, text)| *text);
             let store = |text: &str| {
                 let columns = manifest.columns.iter().map(|column| (column.name.clone(), Some(column.unit))).collect();
                 Some((text.to_string(), MeasuredRuns::new(text, columns, Some(plan)).ok()?.measure.to_stored(plan)))

@@ -36,7 +36,9 @@ pub use distribution::DistributionFigure;
 pub use over_time::{MetricsFigure, MetricsRun};
 pub use quorate_figure::{Chart, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
-pub use sweep::{SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable, describe_point, expected_measure};
+pub use sweep::{
+    SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable, describe_point, expected_measure, name_point,
+};
 
 use quorate_engine::Time;
 use quorate_engine::outcome::Digest;

@@ -18,7 +18,7 @@ mod values;
 mod verdicts;
 
 pub use chart::SweepChart;
-pub use keys::describe_point;
+pub use keys::{describe_point, name_point};
 pub use measure::SweepMeasure;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use quorate_scenario::statistics::LatencyScope;

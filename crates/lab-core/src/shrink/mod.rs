@@ -35,7 +35,7 @@ use quorate_engine::workload::LoadModel;
 use quorate_run::run::{RunFailure, RunReport};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::{FaultAction, Plan};
-use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::text::experiment::Design;
 use quorate_scenario::text::{Override, Source};
 pub use reduction::Reduction;
 use sample::OriginalRun;
@@ -95,9 +95,8 @@ impl Default for Request<'_> {
 impl Request<'_> {
     /// Combines `overrides` with `holds_with`, which takes precedence.
     pub fn overrides_that_hold(&self) -> Vec<Override> {
-        let is_kept = |set: &&Override| {
-            !self.holds_with.iter().any(|other| stands_for(&other.key, &set.key) || stands_for(&set.key, &other.key))
-        };
+        let design = self.source.as_ref().and_then(|source| Design::of(source, self.overrides).ok()).unwrap_or_default();
+        let is_kept = |set: &&Override| !self.holds_with.iter().any(|other| design.have_same_key(set, other));
         self.overrides.iter().filter(is_kept).chain(self.holds_with).cloned().collect()
     }
 }

@@ -5,6 +5,8 @@ use super::quantities::parse_quantity;
 use super::range;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_scenario::text::Override;
+use quorate_scenario::text::axes::CASE;
+use std::collections::BTreeMap;
 
 /// One dimension of the grid: a scenario key and the values that it takes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -13,6 +15,8 @@ pub struct Axis {
     pub key: String,
     /// The values as the user typed them, with ranges expanded. Never empty.
     pub values: Vec<String>,
+    /// `Some` if the values name cases, as those of `[axes.NAME]` do. It has the labels of these, by name.
+    pub labels: Option<BTreeMap<String, String>>,
 }
 
 impl Axis {
@@ -45,7 +49,24 @@ impl Axis {
                 values.push(value.to_string());
             }
         }
-        Ok(Axis { key: key.trim().to_string(), values })
+        Ok(Axis::new(key.trim().to_string(), values))
+    }
+
+    /// An axis without labels.
+    pub(super) fn new(key: String, values: Vec<String>) -> Axis {
+        let labels = (key == CASE).then(BTreeMap::new);
+        Axis { key, values, labels }
+    }
+
+    /// Whether the values name cases.
+    pub fn is_named(&self) -> bool {
+        self.labels.is_some()
+    }
+
+    /// The same axis, whose figures show the names of its values.
+    #[must_use]
+    pub fn without_labels(&self) -> Axis {
+        Axis { labels: self.labels.as_ref().map(|_| BTreeMap::new()), ..self.clone() }
     }
 
     /// Returns the values as numbers, or `None` if any of them is not a number.

@@ -74,6 +74,23 @@ impl Manifest {
         settings(&self.axes, point)
     }
 
+    /// Returns the points that differ from the first only in the value of this axis.
+    pub(crate) fn points_along(&self, axis: usize) -> impl Iterator<Item = u64> + use<> {
+        let stride = self.stride(axis);
+        (0..self.axes[axis].values.len() as u64).map(move |index| index * stride)
+    }
+
+    /// The distance between the numbers of two points that are neighbours on this axis.
+    pub(crate) fn stride(&self, axis: usize) -> u64 {
+        self.axes[axis + 1..].iter().map(|later| later.values.len() as u64).product()
+    }
+
+    /// Whether both have the same keys and values. Labels do not affect the rows.
+    pub fn has_grid_of(&self, other: &Manifest) -> bool {
+        let [own, others] = [self, other].map(|manifest| manifest.axes.iter().map(|axis| (&axis.key, &axis.values)));
+        own.eq(others)
+    }
+
     /// Hashes the axis values of a point. The digests of the point's rows include this hash.
     pub(super) fn settings_digest(&self, point: u64) -> u64 {
         let value_hashes = self.settings(point).into_iter().map(|(_, value)| value.wire_digest());
@@ -82,7 +99,10 @@ impl Manifest {
 
     /// Serializes the manifest. Equal manifests give identical documents.
     pub fn to_json(&self) -> Value {
-        let axis = |axis: &Axis| json!({ "key": axis.key, "values": axis.values });
+        let axis = |axis: &Axis| match &axis.labels {
+            Some(labels) => json!({ "key": axis.key, "values": axis.values, "labels": labels }),
+            None => json!({ "key": axis.key, "values": axis.values }),
+        };
         let column = |column: &Column| json!({ "name": column.name, "unit": unit_name(column.unit) });
         json!({
             "format": FORMAT,
@@ -123,8 +143,10 @@ impl Manifest {
         let texts = |value: &Value| value.as_array()?.iter().map(text).collect::<Option<Vec<String>>>();
         let number = |key: &str| document.get(key)?.as_u64();
         let axis = |axis: &Value| {
-            let values = texts(axis.get("values")?)?;
-            Some(Axis { key: text(axis.get("key")?)?, values })
+            let unlabelled = Axis::new(text(axis.get("key")?)?, texts(axis.get("values")?)?);
+            let Some(labels) = axis.get("labels") else { return Some(unlabelled) };
+            let labels = labels.as_object()?.iter().map(|(name, label)| Some((name.clone(), text(label)?)));
+            Some(Axis { labels: Some(labels.collect::<Option<_>>()?), ..unlabelled })
         };
         let column =
             |column: &Value| Some(Column { name: text(column.get("name")?)?, unit: parse_unit(column.get("unit")?.as_str()?)? });
@@ -161,7 +183,8 @@ impl Manifest {
             "vary" => format!("vary: {} there, {} here", describe_axes(other), describe_axes(self)),
             key => format!("{key}: {} there, {} here", there[key], here[key]),
         };
-        let mut differences: Vec<String> = keys.into_iter().filter(|key| here[*key] != there[*key]).map(describe).collect();
+        let differs = |key: &&str| if *key == "vary" { !self.has_grid_of(other) } else { here[*key] != there[*key] };
+        let mut differences: Vec<String> = keys.into_iter().filter(differs).map(describe).collect();
         if differences.is_empty() && self.plan != other.plan {
             differences.push("the content of the scenario, or of a file that it refers to, differs".to_string());
         }

@@ -156,7 +156,7 @@ impl Sweep {
     /// Fails if the grid or the seeds differ, or if the runs no longer have one of the stored metrics.
     pub fn continuing(mut self, stored: &Manifest, has_column: impl Fn(&str) -> bool) -> Result<Sweep, String> {
         let own = self.manifest;
-        if (&own.axes, own.seeds, own.first_seed) != (&stored.axes, stored.seeds, stored.first_seed) {
+        if !own.has_grid_of(stored) || (own.seeds, own.first_seed) != (stored.seeds, stored.first_seed) {
             return Err("it has another grid or other seeds".to_string());
         }
         if let Some(column) = stored.columns.iter().find(|column| !own.columns.contains(column)) {

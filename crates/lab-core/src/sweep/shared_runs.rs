@@ -1,11 +1,10 @@
 //! Lets points with equal plans share their runs. A case has such points if a varied option belongs to another case's protocol.
 
-use super::Manifest;
+use super::{Axis, Manifest};
 use quorate_engine::collections::ChunkMap;
 use quorate_run::measure::RunRow;
 use quorate_run::run::RunFailure;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::text::cases::CASE;
 use std::sync::{Arc, OnceLock};
 
 /// Bounds the memory. Further points run on their own.
@@ -23,10 +22,14 @@ impl SharedRuns {
     /// `hashes` has one for each plan.
     pub(super) fn new(manifest: &Manifest, plans: &[Plan], hashes: &[u64]) -> SharedRuns {
         let mut shared = SharedRuns::default();
-        let Some(case_axis) = manifest.axes.iter().position(|axis| axis.key == CASE) else { return shared };
-        let mut groups: ChunkMap<(&str, u64), Vec<u64>> = ChunkMap::new();
+        if !manifest.axes.iter().any(Axis::is_named) {
+            return shared;
+        }
+        let mut groups: ChunkMap<(Vec<usize>, u64), Vec<u64>> = ChunkMap::new();
         for (point, plan) in (0..).zip(plans) {
-            let group = groups.entry((manifest.settings(point)[case_axis].1, hashes[point as usize])).or_default();
+            let indices = manifest.axes.iter().zip(manifest.value_indices(point));
+            let cases = indices.filter(|(axis, _)| axis.is_named()).map(|(_, index)| index).collect();
+            let group = groups.entry((cases, hashes[point as usize])).or_default();
             // A program in real time does not repeat.
             if !plan.protocol.is_opaque && group.first().is_none_or(|first| plans[*first as usize] == *plan) {
                 group.push(point);

@@ -167,7 +167,7 @@ impl Parameters {
         for Parameter { name, values, .. } in &self.list {
             points = combine(&points, values, |point, value| point.values.push((name.clone(), *value)));
         }
-        for Axis { key, values } in &self.varied_keys {
+        for Axis { key, values, .. } in &self.varied_keys {
             points = combine(&points, values, |point, value| {
                 point.overrides.push(Override { key: key.clone(), value: value.clone() })
             });

@@ -236,12 +236,24 @@ fn latency_schema() -> Value {
     json!({ "anyOf": [{ "$ref": "#/$defs/duration" }, { "$ref": "#/$defs/latency" }] })
 }
 
+/// Returns the schema of a named set of overrides.
+fn case_schema() -> Value {
+    json!({ "type": "object", "properties": { "label": { "type": "string", "description": "The text of this case in figures." } } })
+}
+
 /// Returns the schema of a table with user-defined keys.
 fn user_defined_keys_schema(key: &Key) -> Value {
     let value = match key.name {
         "regions" | "roles" => type_schema(ValueType::Set),
         "service-by-kind" | "delay-by-kind" => latency_schema(),
         "expect" | "measures" | "metrics" | "where" => type_schema(ValueType::Text),
+        "cases" => case_schema(),
+        "axes" => json!({
+            "type": "object",
+            "minProperties": 1,
+            "properties": { "use": type_schema(ValueType::Text) },
+            "additionalProperties": case_schema(),
+        }),
         _ => json!({}),
     };
     let table = json!({ "type": "object", "additionalProperties": value });

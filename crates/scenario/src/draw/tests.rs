@@ -1,7 +1,7 @@
 //! Compares edited plans with those that the parser makes of the whole changed scenario.
 
 use super::*;
-use crate::text::{Override, Source, cases};
+use crate::text::{Override, Source, axes};
 use quorate_effort::{effort, sample};
 use std::path::{Path, PathBuf};
 
@@ -13,8 +13,8 @@ fn parse(text: &str) -> Result<Plan, Errors> {
 fn parse_cases(text: &str) -> Vec<Plan> {
     let source = Source { name: "swarm.toml".to_string(), bytes: text.as_bytes() };
     let tree = crate::text::parse_tree(&source, &[]).unwrap();
-    let choose = |name: &str| Override { key: cases::CASE.to_string(), value: name.to_string() };
-    let plans = Vec::from_iter(cases::case_names(&tree).into_iter().map(|name| parse_changed(text, &[choose(name)]).unwrap()));
+    let choose = |name: &str| Override { key: axes::CASE.to_string(), value: name.to_string() };
+    let plans = Vec::from_iter(axes::all_cases(&tree).map(|case| parse_changed(text, &[choose(&case.key)]).unwrap()));
     if plans.is_empty() { vec![parse(text).unwrap()] } else { plans }
 }
 

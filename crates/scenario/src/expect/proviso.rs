@@ -42,6 +42,10 @@ impl Unchanged {
         })
     }
 
+    pub(crate) fn excepts_axis(&self) -> bool {
+        self.except.iter().any(|key| key.starts_with("axes."))
+    }
+
     pub fn add_changes(&mut self, keys: &[String]) {
         for key in keys {
             if !self.allows(key) && !self.changed.contains(key) {

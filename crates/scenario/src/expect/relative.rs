@@ -1,4 +1,4 @@
-//! Parses a *comparison*: an expectation that bounds one case by another, or by the base of `check --against`.
+//! Parses a *comparison*: an expectation that bounds one case by another of the same axis, or by the base of `check --against`.
 //!
 //! ```text
 //! comparison = measure [ "of" CASE ] COMPARATOR bound [ "with" NUMBER "%" "confidence" ]
@@ -18,6 +18,13 @@ use std::ops::Range;
 /// The name of what `--against` names, unless a case has it.
 pub const BASE: &str = "base";
 pub const DEFAULT_LEVEL: f64 = 0.95;
+/// The key of the axis that `[cases]` defines.
+pub const CASE: &str = "case";
+
+/// The path of the table that defines the cases of an axis.
+pub fn table_path(axis: &str) -> String {
+    if axis == CASE { "cases".to_string() } else { format!("axes.{axis}") }
+}
 
 /// A bound on a measure of this plan's runs, in terms of other runs of the same seeds.
 #[derive(Clone, PartialEq, Debug)]
@@ -27,6 +34,8 @@ pub struct RelativeBound {
     pub measure: String,
     /// `None` stands for the base.
     pub reference_case: Option<String>,
+    /// The key of the axis that has `reference_case`.
+    pub axis: String,
     pub reference_measure: String,
     pub rule: Rule,
 }
@@ -79,6 +88,12 @@ impl<'t> ComparisonText<'t> {
         self.outer.iter().any(|index| self.cases.contains(&self.tokens[*index].text))
     }
 
+    /// The known cases among those that it compares.
+    pub(crate) fn named_cases(&self) -> Vec<&'t str> {
+        let named = self.outer.iter().filter(|index| self.names_case(**index)).map(|index| self.tokens[*index].text);
+        named.filter(|name| self.cases.contains(name)).collect()
+    }
+
     fn follows_of(&self, index: usize) -> bool {
         self.tokens[..index].last().is_some_and(|word| word.text == "of") && !self.names.is_known("of")
     }
@@ -127,6 +142,7 @@ impl<'t> ComparisonText<'t> {
     pub(crate) fn parse(
         &self,
         name: &str,
+        axis: &str,
         own_case: Option<&str>,
     ) -> Result<(Option<RelativeBound>, Vec<Formula>), ExpressionError> {
         let (middle, comparator) = self.comparator;
@@ -137,7 +153,7 @@ impl<'t> ComparisonText<'t> {
             (&[first, last], Some(subject)) if first > 1 && first + 1 == middle && self.follows_of(first) => {
                 (Some(subject), first - 1, last)
             }
-            (&[_], Some(case)) => return Err(self.without_reference(case)),
+            (&[_], Some(case)) => return Err(self.without_reference(axis, case)),
             _ => return Err(self.malformed()),
         };
         let (reference, measure) = (cases[cases.len() - 1], self.span_of(0..measure_end));
@@ -164,6 +180,7 @@ impl<'t> ComparisonText<'t> {
             text: self.text.trim().to_string(),
             measure: self.text[measure].to_string(),
             reference_case: reference.map(str::to_string),
+            axis: axis.to_string(),
             reference_measure: self.text[reference_measure].to_string(),
             rule: self.parse_rule(comparator, &formula, first..last + 1)?,
         };
@@ -172,12 +189,12 @@ impl<'t> ComparisonText<'t> {
     }
 
     /// The right side names no case, which may be a typing error.
-    fn without_reference(&self, subject: &str) -> ExpressionError {
+    fn without_reference(&self, axis: &str, subject: &str) -> ExpressionError {
         let is_unknown = |token: &Token<'_>| token.kind == TokenKind::Name && !self.names.is_known(token.text);
         let mut right = self.outer.iter().filter(|index| **index > self.comparator.0 && is_unknown(&self.tokens[**index]));
         right.next().and_then(|index| self.case_at(*index).err()).unwrap_or_else(|| {
             let mut error = self.malformed();
-            error.message += &format!("; a fixed bound on one case goes under [cases.{subject}.expect]");
+            error.message += &format!("; a fixed bound on one case goes under [{}.{subject}.expect]", table_path(axis));
             error
         })
     }

@@ -4,7 +4,7 @@
 use crate::expect::{Proviso, Unchanged};
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
-use crate::text::cases::{CASE, CASES};
+use crate::text::axes::{AXES, CASE, CASES, all_cases};
 use crate::text::cells::source::{holds_rows, is_inline};
 use crate::text::changes::is_neutral;
 use crate::text::error::Errors;
@@ -72,8 +72,12 @@ fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
     for entry in &plan.set_aside {
         scenario["expect"][&entry.listed.name] = resolved["expect"][&entry.listed.name].clone();
     }
+    // The copy has no axis, so it must name one by its full key.
+    for (name, _) in plan.provisos.iter().filter(|(_, proviso)| proviso.unchanged.iter().any(Unchanged::excepts_axis)) {
+        scenario["expect"][name] = resolved["expect"][name].clone();
+    }
     // The copy is the chosen case alone.
-    scenario.retain(|key, _| ![CASE, CASES].contains(&key.as_str()));
+    scenario.retain(|key, _| ![CASE, CASES, AXES].contains(&key.as_str()));
     if let Some(Value::Object(expect)) = scenario.get_mut("expect") {
         expect.retain(|name, _| !plan.comparisons_of_cases.contains(name));
     }
@@ -110,7 +114,7 @@ fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
 pub fn with_paths(source: &Source<'_>, relocate: impl Fn(&str) -> String) -> Result<String, Errors> {
     let root = parse_tree(source, &[])?;
     let mut replacements = Vec::new();
-    let cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries).map(|case| &case.node);
+    let cases = all_cases(&root).map(|case| &case.node);
     for node in cases.chain([&root]).flat_map(|table| included_paths(table, SCENARIO)) {
         if let (Position::File(span), Content::Text(path)) = (&node.position, &node.content) {
             replacements.push((span.clone(), Value::from(relocate(path)).to_string()));

@@ -19,12 +19,9 @@ pub fn unused_settings(plan: &Plan, source: &Source<'_>, overrides: &[Override],
     if overrides.is_empty() {
         return Vec::new();
     }
-    let (Ok(written), Ok(changed)) =
-        (parse_tree_of_case(source, &split_overrides(overrides).0), parse_tree_of_case(source, overrides))
-    else {
-        return Vec::new();
-    };
+    let Ok(changed) = parse_tree_of_case(source, overrides) else { return Vec::new() };
     let full_overrides = with_full_keys(&changed, overrides);
+    let Ok(written) = parse_tree_of_case(source, &split_overrides(&full_overrides).0) else { return Vec::new() };
     let running = [other_protocols, &[plan.protocol.name]].concat();
     let mut warnings = dropped_options(&written, &changed, plan.protocol.name);
     warnings.extend((0..overrides.len()).filter_map(|index| ineffective_override(&full_overrides[index..], &running)));

@@ -1,44 +1,45 @@
-//! Applies one of the `[cases]` of a scenario to its syntax tree. A case overrides the file, and `--set` overrides the case.
+//! Applies the chosen case of each axis to the syntax tree of a scenario. A case overrides the file, and `--set` overrides the case.
 
+use super::Override;
+use super::axes::{AXES, AxisSyntax, CASE, all_cases, axes_of, check_axes, chosen_axis, is_key_of_axes};
 use super::error::{ParseResult, Problem};
-use super::overrides::{apply_overrides, set_path};
-use super::protocol::CHOICE_KEY;
-use super::schema::{LATENCY, TOPOLOGY};
-use super::tree::{Content, Entry, SyntaxNode};
-use super::{Override, is_plain_name};
+use super::merge::merge_case;
+use super::overlap::check_overlap;
+use super::overrides::apply_overrides;
+use super::tree::SyntaxNode;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::PYTHON;
 
-/// The key that chooses a case.
-pub const CASE: &str = "case";
-pub(crate) const CASES: &str = "cases";
-pub(crate) const EXPERIMENT: &str = "experiment";
-
-/// All cases run the same seeds, under one name.
-const SHARED_KEYS: [&str; 6] = [CASE, CASES, EXPERIMENT, "name", "seed", "ci"];
-/// The entries of these tables divide a whole, so a case replaces them together.
-const WHOLE_TABLES: [&str; 3] = ["mix", "regions", "roles"];
-
-pub(crate) fn case_names(root: &SyntaxNode) -> Vec<&str> {
-    root.get(CASES).into_iter().flat_map(SyntaxNode::entries).map(|case| case.key.as_str()).collect()
-}
-
-/// Separates the overrides that choose or define a case from the others.
+/// Separates the overrides that choose or define a case from the others. They must have their full keys.
 pub fn split_overrides(overrides: &[Override]) -> (Vec<Override>, Vec<Override>) {
-    overrides.iter().cloned().partition(|set| matches!(set.key.trim().split('.').next(), Some(CASE | CASES)))
+    overrides.iter().cloned().partition(|set| is_key_of_axes(&set.key))
 }
 
-pub(super) fn apply_case_and_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
-    let (of_cases, mut others) = split_overrides(overrides);
-    let written: Vec<String> = case_names(root).into_iter().map(str::to_string).collect();
-    let mut problems = apply_overrides(root, &of_cases);
-    problems.extend(refuse_added_case(root, &written).err().map(|problem| *problem));
-    problems.extend(apply_case(root).err().map(|problem| *problem));
-    others.retain(|set| !is_for_class_of_other_case(root, set, overrides));
+pub(super) fn apply_cases_and_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
+    let own_names = |axis: AxisSyntax<'_>| (axis.key.to_string(), axis.names().into_iter().map(String::from).collect());
+    let written: Vec<(String, Vec<String>)> = axes_of(root).into_iter().map(own_names).collect();
+    // The definitions come first, because they decide which short keys name an axis.
+    let (definitions, others) = split_overrides(overrides);
+    let mut problems = apply_overrides(root, &definitions);
+    let (choices, mut others): (Vec<Override>, Vec<Override>) =
+        others.into_iter().partition(|set| chosen_axis(root, set).is_some());
+    let checked = refuse_additions(root, &written).and_then(|()| check_axes(root)).and_then(|()| check_overlap(root));
+    if let Err(problem) = checked {
+        problems.push(*problem);
+        return problems;
+    }
+    problems.extend(apply_overrides(root, &choices));
+    problems.extend(apply_cases(root).err().map(|problem| *problem));
+    let protocol_choices = Vec::from_iter(others.iter().filter(|set| is_choice_of_protocol(set)).cloned());
+    others.retain(|set| !is_for_class_of_other_case(root, set, &protocol_choices));
     problems.extend(apply_overrides(root, &others));
     problems
+}
+
+fn is_choice_of_protocol(set: &Override) -> bool {
+    ["protocol", "protocol.use"].contains(&set.key.trim())
 }
 
 /// The protocols to which a file or a case gives a class.
@@ -50,124 +51,87 @@ pub(super) fn declared_classes(table: &SyntaxNode) -> impl Iterator<Item = &str>
 }
 
 /// Whether `set` gives an option to a class that only other cases declare. In this case, its table would name no protocol.
-fn is_for_class_of_other_case(root: &SyntaxNode, set: &Override, overrides: &[Override]) -> bool {
+fn is_for_class_of_other_case(root: &SyntaxNode, set: &Override, protocol_choices: &[Override]) -> bool {
     let Some((name, _)) = set.key.trim().strip_prefix("protocol.").and_then(|path| path.split_once('.')) else { return false };
     let declares = |table: &SyntaxNode| declared_classes(table).any(|class| class == name);
-    let is_chosen = |other: &Override| other.value.contains(name) && ["protocol", "protocol.use"].contains(&other.key.trim());
-    let mut cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries);
-    !declares(root) && !overrides.iter().any(is_chosen) && cases.any(|case| declares(&case.node))
+    let is_chosen = protocol_choices.iter().any(|choice| choice.value.contains(name));
+    !declares(root) && !is_chosen && all_cases(root).any(|case| declares(&case.node))
 }
 
-/// A mistyped name in `--set` would add a case, and leave the intended one as it was. `written` are the cases of the file.
-fn refuse_added_case(root: &SyntaxNode, written: &[String]) -> ParseResult<()> {
-    let known: ChunkSet<&String> = written.iter().collect();
-    let mut cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries);
-    let Some(added) = cases.find(|case| !written.is_empty() && !known.contains(&&case.key)) else { return Ok(()) };
-    let advice = did_you_mean(&added.key, written.iter().map(String::as_str));
-    Err(added
-        .key_position
-        .problem(CASES, format!("there is no case {} among {}{advice}", quoted(&added.key), written.join(", "))))
-}
-
-/// A plan describes the runs of one case.
-pub(super) fn require_choice(root: &SyntaxNode) -> ParseResult<()> {
-    let names = case_names(root);
-    match (root.get(CASE), names.first()) {
-        (None, Some(first)) => Err(Problem::without_position(format!(
-            "the scenario has the cases {}; choose one, as with --case {first}",
-            names.join(", ")
-        ))),
-        _ => Ok(()),
+/// A mistyped name in `--set` would add a case or an axis, and leave the intended one as it was. `written` has the axes of the
+/// file, with the names of their cases.
+fn refuse_additions(root: &SyntaxNode, written: &[(String, Vec<String>)]) -> ParseResult<()> {
+    let written_keys = Vec::from_iter(written.iter().map(|(key, _)| key.as_str()).filter(|key| *key != CASE));
+    let mut axes = root.get(AXES).into_iter().flat_map(SyntaxNode::entries);
+    if let Some(added) = axes.find(|axis| !written_keys.is_empty() && axis.key != CASE && !written_keys.contains(&&*axis.key)) {
+        let suggestion = did_you_mean(&added.key, written_keys.iter().copied());
+        let message = format!("there is no axis {} among {}{suggestion}", quoted(&added.key), written_keys.join(", "));
+        return Err(added.key_position.problem(AXES, message));
     }
-}
-
-fn check_case(Entry { key: name, key_position, node }: &Entry) -> ParseResult<()> {
-    let path = format!("{CASES}.{name}");
-    if !is_plain_name(name) || !name.starts_with(char::is_alphabetic) || ["true", "false", "inf", "nan", "of"].contains(&&**name)
-    {
-        let rule = "start with a letter, use only a-z, 0-9 and -, and avoid true, false, inf, nan and of";
-        return Err(key_position.problem(&path, format!("invalid name {}; {rule}", quoted(name))));
-    }
-    if !matches!(node.content, Content::Table(_)) {
-        return Err(node.position.problem(&path, format!("expected a table of overrides, [{path}], found {}", node.kind())));
-    }
-    let is_shared = |entry: &&Entry| entry.key.split('.').next().is_some_and(|key| SHARED_KEYS.contains(&key));
-    node.entries().iter().find(is_shared).map_or(Ok(()), |Entry { key, key_position, .. }| {
-        Err(key_position.problem(&format!("{path}.{key}"), "all cases share this key; move it to the top of the file"))
-    })
-}
-
-fn apply_case(root: &mut SyntaxNode) -> ParseResult<()> {
-    root.get(CASES).into_iter().flat_map(SyntaxNode::entries).try_for_each(check_case)?;
-    let Some(SyntaxNode { content, position }) = root.get(CASE) else { return Ok(()) };
-    let Content::Text(name) = content else {
-        return Err(position.problem(CASE, "expected the name of a case; define cases as [cases.NAME]"));
-    };
-    let Some(mut case) = root.get(CASES).and_then(|cases| cases.get(name)).cloned() else {
-        let names = case_names(root);
-        let advice = match names.is_empty() {
-            true => "; the scenario has no [cases.NAME]".to_string(),
-            false => format!(" among {}{}", names.join(", "), did_you_mean(name, names.iter().copied())),
-        };
-        return Err(position.problem(CASE, format!("there is no case {}{advice}", quoted(name))));
-    };
-    spell_out_protocol(root);
-    spell_out_protocol(&mut case);
-    for entry in case.entries() {
-        if entry.key.contains(['.', '[']) {
-            set_path(root, entry)?;
-        } else {
-            merge_entry(root, entry)?;
+    for axis in axes_of(root) {
+        let Some((_, names)) = written.iter().find(|(key, names)| key == axis.key && !names.is_empty()) else { continue };
+        let known: ChunkSet<&String> = names.iter().collect();
+        if let Some(added) = axis.cases().find(|case| !known.contains(&&case.key)) {
+            let names = Vec::from_iter(names.iter().map(String::as_str));
+            return Err(added.key_position.problem(&axis.path(), describe_unknown_case(axis.key, &added.key, &names)));
         }
     }
     Ok(())
 }
 
-/// Writes the choice of a protocol as `use = "NAME"`, so that a case's choice replaces the file's, and keeps the file's options.
-fn spell_out_protocol(table: &mut SyntaxNode) {
-    let Content::Table(entries) = &mut table.content else { return };
-    let Some(section) = entries.iter_mut().find(|entry| entry.key == "protocol").map(|entry| &mut entry.node) else { return };
-    let name = match (&section.content, section.entries()) {
-        (Content::Text(_), _) => section.clone(),
-        (_, [only]) if only.key != CHOICE_KEY => {
-            SyntaxNode { content: Content::Text(only.key.clone()), position: only.key_position.clone() }
-        }
-        _ => return,
-    };
-    let choice = Entry { key: CHOICE_KEY.to_string(), key_position: name.position.clone(), node: name };
-    section.content = Content::Table(section.entries().iter().cloned().chain([choice]).collect());
+fn describe_unknown_case(axis: &str, name: &str, names: &[&str]) -> String {
+    let (listed, suggestion) = (names.join(", "), did_you_mean(name, names.iter().copied()));
+    match axis {
+        CASE if names.is_empty() => format!("there is no case {}; the scenario has no [cases.NAME]", quoted(name)),
+        CASE => format!("there is no case {} among {listed}{suggestion}", quoted(name)),
+        _ => format!("the axis {axis} has no value {} among {listed}{suggestion}", quoted(name)),
+    }
 }
 
-/// Tables merge key by key, and any other value replaces the file's.
-fn merge_entry(table: &mut SyntaxNode, entry: &Entry) -> ParseResult<()> {
-    let Content::Table(entries) = &mut table.content else { unreachable!("only tables are merged") };
-    let Some(written) = entries.iter_mut().find(|written| written.key == entry.key) else {
-        entries.push(entry.clone());
-        return Ok(());
-    };
-    let is_table = |node: &SyntaxNode| matches!(node.content, Content::Table(_));
-    let is_merged = is_table(&entry.node) && !WHOLE_TABLES.contains(&&*entry.key);
-    let merge_into = |target: &mut SyntaxNode| entry.node.entries().iter().try_for_each(|inner| merge_entry(target, inner));
-    if is_merged && is_table(&written.node) && !are_alternatives(&written.node, &entry.node) {
-        return merge_into(&mut written.node);
+/// A plan describes the runs of one case of each axis.
+pub(super) fn require_choices(root: &SyntaxNode) -> ParseResult<()> {
+    let (mut lists, mut flags) = (Vec::new(), Vec::new());
+    for axis in axes_of(root).into_iter().filter(|axis| axis.choice.is_none()) {
+        let names = axis.names();
+        let Some(first) = names.first() else { continue };
+        let (list, flag) = match axis.key {
+            CASE => (format!("the cases {}", names.join(", ")), format!("--case {first}")),
+            key => (format!("the axis {key} with the values {}", names.join(", ")), format!("--set {key}={first}")),
+        };
+        lists.push(list);
+        flags.push(flag);
     }
-    match &mut written.node.content {
-        Content::List(items) if is_merged && items.first().is_some_and(is_table) => match &mut items[..] {
-            [only] => merge_into(only),
-            _ => {
-                let advice = "write the whole list, or a path in quotes, such as \"workload.clients[0].rate\" = \"5/s\"";
-                Err(entry.key_position.problem(&entry.key, format!("the file has {} of these; {advice}", items.len())))
-            }
+    let count = match lists.len() {
+        0 => return Ok(()),
+        1 => "one",
+        _ => "one of each",
+    };
+    let (lists, flags) = (lists.join(", and "), flags.join(" "));
+    Err(Problem::without_position(format!("the scenario has {lists}; choose {count}, as with {flags}")))
+}
+
+fn apply_cases(root: &mut SyntaxNode) -> ParseResult<()> {
+    let chosen = axes_of(root).into_iter().filter_map(|axis| Some(chosen_case(axis, axis.choice?)));
+    let chosen = chosen.collect::<ParseResult<Vec<SyntaxNode>>>()?;
+    // No two axes set the same key, so the order does not matter.
+    chosen.into_iter().try_for_each(|case| merge_case(root, case))
+}
+
+fn chosen_case(axis: AxisSyntax<'_>, choice: &SyntaxNode) -> ParseResult<SyntaxNode> {
+    let message = match (axis.chosen_name(), axis.key) {
+        (Some(name), _) => match axis.cases().find(|case| case.key == name) {
+            Some(case) => return Ok(case.node.clone()),
+            None => describe_unknown_case(axis.key, name, &axis.names()),
         },
-        _ => {
-            *written = entry.clone();
-            Ok(())
+        (None, CASE) => "expected the name of a case; define cases as [cases.NAME]".to_string(),
+        (None, key) => format!("expected the name of a value of the axis {key}: {}", axis.names().join(", ")),
+    };
+    let problem = choice.position.problem(axis.key, message);
+    Err(match axis.key {
+        key if axis.chosen_name().is_some_and(|name| name.contains(',')) => {
+            problem.with_help(format!("for several values, write --vary {key}=A,B"))
         }
-    }
-}
-
-/// Whether the tables name different distributions or topologies.
-fn are_alternatives(one: &SyntaxNode, other: &SyntaxNode) -> bool {
-    let is_kind = |entry: &Entry| entry.key == "any" || LATENCY.iter().chain(TOPOLOGY).any(|kind| kind.name == entry.key);
-    matches!((one.entries(), other.entries()), ([one], [other]) if one.key != other.key && is_kind(one) && is_kind(other))
+        "protocol" => problem.with_help("to run a protocol that the axis lacks, choose a value and add --set protocol.use=NAME"),
+        _ => problem,
+    })
 }

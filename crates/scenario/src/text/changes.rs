@@ -1,7 +1,9 @@
 //! Finds the overrides that change a scenario's runs, for the clause `unchanged` of its expectations.
 
 use super::Override;
+use super::axes::{AXES, CASE, axes_of, choice_path, table_path};
 use super::proviso::split_proviso;
+use super::short_keys::is_top_level;
 use super::tree::{Content, SyntaxNode};
 use crate::expect::Unchanged;
 use crate::plan::Plan;
@@ -64,5 +66,20 @@ pub(super) fn changed_keys(
         }
         has_effect
     });
-    keys
+    let axes = axes_of(root);
+    let shorten = |key: String| axes.iter().find(|axis| choice_path(axis.key) == key).map_or(key, |axis| changed_key(axis.key));
+    keys.into_iter().map(shorten).collect()
+}
+
+/// The key that counts as changed if an override chooses a case of this axis.
+pub(super) fn changed_key(axis: &str) -> String {
+    if axis == CASE { CASE.to_string() } else { table_path(axis) }
+}
+
+/// Gives the exceptions that name an axis their full keys, which are valid also in a copy without that axis.
+pub(super) fn spell_out_axes(unchanged: &mut Unchanged, root: &SyntaxNode) {
+    let is_axis = |key: &String| root.get(AXES).is_some_and(|axes| axes.get(key).is_some());
+    let full_keys = Vec::from_iter(unchanged.except.iter().filter(|key| is_axis(key)).map(|key| changed_key(key)));
+    unchanged.except.retain(|key| !is_axis(key) || is_top_level(key));
+    unchanged.except.extend(full_keys);
 }

@@ -1,6 +1,7 @@
 //! Parses the entries of `[expect]` that compare cases, and makes the runs of the chosen case measure their share.
 
-use super::cases::{CASE, case_names};
+use super::axes::{AxisSyntax, CASE, axes_of};
+use super::changes::{changed_key, spell_out_axes};
 use super::error::ParseResult;
 use super::proviso::split_proviso;
 use super::spanned_value::SpannedValue;
@@ -17,6 +18,24 @@ pub(super) struct ComparisonEntry {
     needed: Vec<Formula>,
 }
 
+/// The one axis that has all these cases. `None` if a comparison names no case.
+fn compared_axis<'a>(axes: &[AxisSyntax<'a>], cases: &[&str]) -> Result<Option<AxisSyntax<'a>>, String> {
+    let has = |axis: &AxisSyntax<'_>, name: &str| axis.cases().any(|case| case.key == name);
+    let owners = Vec::from_iter(axes.iter().filter(|axis| cases.iter().all(|name| has(axis, name))));
+    match owners[..] {
+        _ if cases.is_empty() => Ok(None),
+        [only] => Ok(Some(*only)),
+        [first, second, ..] => {
+            let (first, second) = (first.path(), second.path());
+            Err(format!("both [{first}] and [{second}] have {}; use other names in one of them", cases.join(" and ")))
+        }
+        [] => Err(format!(
+            "{} are not on one axis; a comparison stays on one, and is judged at each point of the others",
+            cases.join(" and ")
+        )),
+    }
+}
+
 impl ComparisonEntry {
     /// Returns `None` if the value is no comparison.
     pub(super) fn parse(
@@ -26,16 +45,27 @@ impl ComparisonEntry {
         names: Names<'_>,
         changed: &[String],
     ) -> Option<ParseResult<ComparisonEntry>> {
-        let (text, cases) = (value.text().ok()?, case_names(root.node));
-        let own_case = root.get(CASE).and_then(|case| case.text().ok());
+        let (text, axes) = (value.text().ok()?, axes_of(root.node));
         let (text, proviso) = split_proviso(text).unwrap_or((text, Ok(Proviso::default())));
+        let all_cases = Vec::from_iter(axes.iter().flat_map(|axis| axis.names()));
+        let axis = match compared_axis(&axes, &ComparisonText::recognise(text, &all_cases, names)?.named_cases()) {
+            Ok(axis) => axis,
+            Err(message) => return Some(Err(value.problem(message))),
+        };
+        let (key, cases) = axis.map_or((CASE, all_cases), |axis| (axis.key, axis.names()));
         let comparison = ComparisonText::recognise(text, &cases, names)?;
-        let parsed = comparison.parse(name, own_case).map_err(|error| value.expression_problem(text, 0, error));
+        let parsed = comparison
+            .parse(name, key, axis.and_then(AxisSyntax::chosen_name))
+            .map_err(|error| value.expression_problem(text, 0, error));
         Some(parsed.and_then(|(bound, needed)| {
             let proviso = proviso.map_err(|message| value.problem(message))?;
             let mut proviso = if bound.is_some() { proviso } else { Proviso::default() };
-            let beyond_case: Vec<String> = changed.iter().filter(|key| *key != CASE).cloned().collect();
-            proviso.unchanged.iter_mut().for_each(|unchanged| unchanged.add_changes(&beyond_case));
+            let is_axis = |key: &&String| axes.iter().any(|axis| changed_key(axis.key) == **key);
+            let beyond_axes = Vec::from_iter(changed.iter().filter(|key| !is_axis(key)).cloned());
+            for unchanged in proviso.unchanged.iter_mut() {
+                spell_out_axes(unchanged, root.node);
+                unchanged.add_changes(&beyond_axes);
+            }
             Ok(ComparisonEntry { name: name.to_string(), proviso, names_case: comparison.names_any_case(), bound, needed })
         }))
     }

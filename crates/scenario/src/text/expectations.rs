@@ -1,5 +1,6 @@
 //! Parses `[measures]`, which names expressions, and `[expect]`, the conditions that runs must meet.
 
+use super::changes::spell_out_axes;
 use super::comparisons::ComparisonEntry;
 use super::conditions::Settings;
 use super::error::{ParseResult, Problems};
@@ -42,7 +43,7 @@ impl Questions {
         for (name, value) in section.iter().flat_map(SpannedValue::entries) {
             match ComparisonEntry::parse(root, name, &value, names, changed) {
                 Some(comparison) => comparisons.extend(problems.record(comparison)),
-                None => expectations.extend(problems.record(parse_expectation(name, &value, names, changed))),
+                None => expectations.extend(problems.record(parse_expectation(root, name, &value, names, changed))),
             }
         }
         Questions { comparisons, measures, expectations }
@@ -171,7 +172,13 @@ fn parse_measures(root: &SpannedValue<'_>, scope: Scope<'_>) -> ParseResult<Vec<
     Ok(measures)
 }
 
-fn parse_expectation(name: &str, value: &SpannedValue<'_>, names: Names<'_>, changed: &[String]) -> ParseResult<Entry> {
+fn parse_expectation(
+    root: &SpannedValue<'_>,
+    name: &str,
+    value: &SpannedValue<'_>,
+    names: Names<'_>,
+    changed: &[String],
+) -> ParseResult<Entry> {
     if name.is_empty() {
         return Err(value.problem("the name is empty; give the expectation a name"));
     }
@@ -192,6 +199,7 @@ fn parse_expectation(name: &str, value: &SpannedValue<'_>, names: Names<'_>, cha
         (parsed, _) => (text, Proviso::default(), parsed),
     };
     if let Some(unchanged) = &mut proviso.unchanged {
+        spell_out_axes(unchanged, root.node);
         unchanged.add_changes(changed);
         // Marks these parameters as used, so that overriding one is never an error.
         unchanged.except.iter().for_each(|key| _ = value.context.parameters.get(key));

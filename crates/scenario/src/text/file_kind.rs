@@ -54,7 +54,8 @@ fn kind_by_extension(path: &Path) -> Option<(&'static str, &'static str)> {
 /// Recognises a table file: it has `rows`, `columns` or `bugs`, and lacks the `duration` that every scenario has.
 pub fn is_table_syntax(root: &SyntaxNode) -> bool {
     let has_key = |name: &str| root.entries().iter().any(|entry| entry.key == name);
-    (has_key("rows") || has_key("columns") || has_key("bugs") || is_comparison(root)) && !has_key("duration") && !has_key("cases")
+    (has_key("rows") || has_key("columns") || has_key("bugs") || is_comparison(root))
+        && !["duration", "cases", "axes"].into_iter().any(has_key)
 }
 
 /// Whether the file is valid TOML or JSON without any of the main keys of a scenario or a table, like `pyproject.toml`.

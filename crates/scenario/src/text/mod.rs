@@ -1,7 +1,7 @@
 //! Parses scenarios into [`Plan`]s, the validated form from which runs start. The steps are:
 //!
 //! 1. `tree` and `json` parse TOML or JSON into a tree of values with their positions.
-//! 2. `cases` and `overrides` apply the chosen case and `--set` to the tree. `stored` then migrates the tree of an old file.
+//! 2. `cases` and `overrides` apply the chosen case of each of the `axes`, and `--set`, to the tree. `stored` then migrates the tree of an old file.
 //! 3. `check_keys` reports unknown and missing keys and values of the wrong shape, according to the [`schema`].
 //! 4. `parameters` evaluates the named parameters.
 //! 5. One module per section validates the values and builds its part of the plan.
@@ -9,6 +9,7 @@
 //! Invalid input is never corrected or ignored. Nothing here opens files: [`required_files`] lists the files that a scenario
 //! refers to, and the caller passes their contents to [`parse_with`](crate::scenario::parse_with).
 
+pub mod axes;
 mod bottlenecks;
 mod branches;
 pub mod cases;
@@ -41,12 +42,14 @@ pub mod latency;
 mod layout;
 mod many_cases;
 mod matrix;
+mod merge;
 mod monitoring;
 mod nemesis;
 pub(crate) mod network;
 mod nodes;
 mod other_protocol;
 mod outages;
+mod overlap;
 mod overrides;
 pub(crate) mod own_requests;
 mod parameters;
@@ -206,12 +209,13 @@ fn parse_root(
     };
     // To tell whether a case changes the runs, the scenario is also parsed without it.
     if changed.is_some() {
-        cases::require_choice(&root).map_err(|problem| Errors::new(name, vec![*problem]))?;
+        cases::require_choices(&root).map_err(|problem| Errors::new(name, vec![*problem]))?;
     }
     let mut problems = Problems::default();
     check_keys::check_scenario(&SpannedValue::root(&root, context), &mut problems);
     let design = problems.record(experiment::Design::parse(&SpannedValue::root(&root, context))).unwrap_or_default();
     for problem in &mut problems.list {
+        axes::suggest_axis(&root, problem);
         if let Some((key, values)) = design.vary.iter().find(|(key, _)| *key == problem.path && problem.origin == Origin::File) {
             problem.help = Some(format!("[experiment] varies it over {values}; choose one with --set {key}=VALUE"));
         }
@@ -222,6 +226,7 @@ fn parse_root(
     let parameters = parameters::parse_parameters(&SpannedValue::root(&root, context), &mut problems);
     let root = SpannedValue::root(&root, ValueContext { parameters: &parameters, ..context });
     let plan = if problems.list.is_empty() { scenario::parse_plan(&root, changed, &mut problems) } else { None };
+    let plan = plan.filter(|plan| problems.record(axes::check_against_metrics(root.node, plan)).is_some());
     let plan = plan.and_then(|plan| problems.record(finish(&root, plan)));
     if plan.is_some() && changed.is_some() {
         problems.list.extend(parameters::unused_overrides(&root, &parameters));
@@ -307,7 +312,7 @@ pub fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<SyntaxN
     if file_kind::is_table_syntax(&root) {
         return Err(to_errors(vec![*Problem::without_position("this is a table, not a scenario; run it with quorate table")]));
     }
-    let problems = cases::apply_case_and_overrides(&mut root, overrides);
+    let problems = cases::apply_cases_and_overrides(&mut root, overrides);
     if problems.is_empty() { Ok(root) } else { Err(to_errors(problems)) }
 }
 

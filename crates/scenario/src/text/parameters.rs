@@ -59,7 +59,7 @@ pub(crate) fn parse_parameters(root: &SpannedValue<'_>, problems: &mut Problems)
 /// Reports each parameter that an override sets but the scenario never uses.
 pub(crate) fn unused_overrides(root: &SpannedValue<'_>, parameters: &Parameters) -> Vec<Problem> {
     // Another case may use a parameter.
-    if root.get(super::cases::CASES).is_some() {
+    if !super::axes::axes_of(root.node).is_empty() {
         return Vec::new();
     }
     let Some(section) = root.get("parameters") else { return Vec::new() };

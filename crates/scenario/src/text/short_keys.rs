@@ -1,9 +1,10 @@
 //! Expands the short forms of the key of an override. `mode` and `protocol.mode` are an option of the protocol that runs, `f` is a
-//! parameter, `faults.0.at` is `faults[0].at`, and a list with one entry needs no index.
+//! parameter, `net` chooses a case of that axis, `faults.0.at` is `faults[0].at`, and a list with one entry needs no index.
 //!
 //! The expansion needs only the scenario, and no registry. So any unknown first word becomes an option, which `check_keys` refuses.
 
 use super::Override;
+use super::axes::{choice_path, chosen_axis};
 use super::protocol::{CHOICE_KEY, protocol_name};
 use super::schema::SCENARIO;
 use super::tree::{Content, SyntaxNode};
@@ -23,6 +24,9 @@ pub fn with_full_keys(root: &SyntaxNode, overrides: &[Override]) -> Vec<Override
 
 /// A malformed key stays malformed.
 pub(super) fn full_key(root: &SyntaxNode, protocol: Option<&str>, set: &Override) -> String {
+    if let Some(axis) = chosen_axis(root, set) {
+        return choice_path(axis);
+    }
     let key = set.key.trim();
     let first = key.split(['.', '[']).next().unwrap_or_default();
     let is_option_of_chosen = |name: &&str| {

@@ -6,6 +6,7 @@ use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::PoolSimulator;
+use crate::sweeps::request::refuse_conflicts;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
 use quorate_lab_core::search::boundary::find_boundary;
 use quorate_lab_core::search::tuning::tune;
@@ -13,6 +14,7 @@ use quorate_lab_core::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchEr
 use quorate_scenario::expect::proviso::NotApplied;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;
+use quorate_scenario::text::experiment::Design;
 use std::sync::Once;
 
 pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status, CliError> {
@@ -23,6 +25,9 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
         }
     }
     let (texts, warned) = (SourceTexts::read(&flags.file)?, Once::new());
+    // Loading reports an invalid scenario.
+    let design = Design::of(&texts.source(), &fixed).unwrap_or_default();
+    refuse_conflicts(&design, &flags.vary)?;
     let load = |setting: &[Override]| {
         let overrides = [&fixed, setting].concat();
         let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;

@@ -10,9 +10,8 @@ use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::{plan_sweep, varied_set_args};
 use crate::terminal::CliError;
 use quorate_lab_core::compare::looks::Looks;
-use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid};
+use quorate_lab_core::sweep::{Axis, Manifest, Sweep};
 use quorate_scenario::expect::NamedMeasure;
-use quorate_scenario::text::cases::CASE;
 use quorate_scenario::text::short_keys::stands_for;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -87,7 +86,7 @@ impl Experiment {
         let axes = match &stored {
             Some(StoredResult::Runs { .. }) => Vec::new(),
             Some(StoredResult::Sweep(results)) => results.manifest.axes.clone(),
-            None => grid(&SweepRequest::read(path, &[], &[], &[])?.vary, &[]).map_err(CliError::Input)?,
+            None => SweepRequest::read(path, &[], &[], &[])?.grid(&[])?,
         };
         let stops_early = request.vary.is_empty() && flags.columns.is_empty() && !flags.all;
         let mut experiment = Experiment::plan(loader, request)?;
@@ -123,7 +122,7 @@ impl Experiment {
 
     /// A stored result brings its first seed, and the keys that only it varies. The scenario's own runs must then still pass.
     fn following(self, loader: &Loader, axes: &[Axis], first_seed: u64) -> Result<Experiment, CliError> {
-        let brought = axes.iter().filter(|axis| axis.key != CASE && is_free(&axis.key, &self.request.set, &self.request.vary));
+        let brought = axes.iter().filter(|axis| !axis.is_named() && is_free(&axis.key, &self.request.set, &self.request.vary));
         let vary = Vec::from_iter(brought.map(Axis::text).chain(self.request.vary.iter().cloned()));
         if vary == self.request.vary && first_seed == self.sweep.manifest.first_seed {
             return Ok(self);
@@ -137,7 +136,7 @@ impl Experiment {
     pub(super) fn mismatch_of_grids(&self) -> Option<String> {
         let base = self.base.as_ref()?;
         let (manifest, first) = (&self.sweep.manifest, &base.points[0]);
-        if let Some(axis) = manifest.axes.iter().find(|axis| axis.key != CASE && first.iter().all(|set| key_of(set) != axis.key))
+        if let Some(axis) = manifest.axes.iter().find(|axis| !axis.is_named() && first.iter().all(|set| key_of(set) != axis.key))
         {
             return Some(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
         }
@@ -152,10 +151,13 @@ impl Experiment {
     /// The base runs as it is written, apart from the grid and the measures that the comparisons name.
     fn plan_base(&self, loader: &Loader, path: &Path) -> Result<Source, CliError> {
         let mut request = SweepRequest::read(path, &[], &[], &[])?;
-        let pins_grid = |set: &&String| request.vary.iter().any(|axis| key_of(axis) == key_of(set));
+        let is_value_of =
+            |axis: &str, set: &str| key_of(axis) == key_of(set) && request.chooses_cases(axis) == request.chooses_cases(set);
+        let pins_grid = |set: &&String| request.vary.iter().any(|axis| is_value_of(axis, set));
         request.set = self.request.set.iter().filter(pins_grid).cloned().collect();
-        request.vary.retain(|axis| key_of(axis) == CASE && request.set.iter().all(|set| key_of(set) != CASE));
-        request.vary.splice(0..0, self.request.vary.iter().filter(|axis| key_of(axis) != CASE).cloned());
+        let is_open = |axis: &&String| request.chooses_cases(axis) && request.set.iter().all(|set| key_of(set) != key_of(axis));
+        let plain_axes = self.request.vary.iter().filter(|axis| !self.request.chooses_cases(axis));
+        request.vary = plain_axes.chain(request.vary.iter().filter(is_open)).cloned().collect();
         (request.seed, request.seeds) = (Some(self.sweep.manifest.first_seed), Some(self.sweep.manifest.seeds));
         let mut measures: Vec<String> = Vec::new();
         for bound in

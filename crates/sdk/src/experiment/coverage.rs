@@ -8,7 +8,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::axes::CASE;
 use std::path::{Component, Path, PathBuf};
 
 /// What fewer runs of the base have may be missing now by chance.

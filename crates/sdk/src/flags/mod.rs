@@ -25,7 +25,7 @@ pub(crate) use others::*;
 pub(crate) use paper::*;
 pub(crate) use playground::*;
 use quorate_harness::registry::Registry;
-use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::axes::CASE;
 pub(crate) use runs::*;
 pub(crate) use search::*;
 use std::path::PathBuf;

@@ -1,6 +1,7 @@
 //! The keys of a scenario as they are written, for work that must not load its protocol.
 
 use crate::terminal::{CliError, PathText, SourceTexts};
+use quorate_scenario::text::axes::CASE;
 use std::path::Path;
 use toml::{Table, Value};
 
@@ -26,17 +27,10 @@ pub(crate) fn parse_keys(file: &Path, text: &str) -> Result<Table, CliError> {
 pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
     let mut used = String::new();
     take_protocol(&mut scenario, other, &mut used);
-    let counterparts = counterparts(&scenario, other);
-    if let Some(Value::Table(cases)) = scenario.get_mut("cases") {
-        // The other scenario knows nothing of the protocol of such a case.
-        let is_unknown = |name: &str, case: &Value| {
-            !counterparts.iter().any(|(known, _)| known == name)
-                && case.as_table().is_some_and(|case| case.keys().any(|key| is_of_protocol(key)))
-        };
-        cases.retain(|name, case| !is_unknown(name, case));
-    }
-    for (name, other_case) in &counterparts {
-        case_mut(&mut scenario, name).into_iter().for_each(|case| take_protocol(case, other_case, &mut used));
+    let counterparts = Vec::from_iter(axis_keys(&scenario).iter().flat_map(|axis| counterparts(&scenario, other, axis)));
+    remove_unknown_protocols(&mut scenario, &counterparts);
+    for pair in &counterparts {
+        pair.own_case(&mut scenario).into_iter().for_each(|case| take_protocol(case, pair.other_case, &mut used));
     }
     // A parameter can use only those above it.
     for (name, value) in entries(other, "parameters").rev() {
@@ -45,16 +39,14 @@ pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
         }
     }
     take_parameters(&mut scenario, other, &used);
-    for (name, other_case) in &counterparts {
-        case_mut(&mut scenario, name).into_iter().for_each(|case| take_parameters(case, other_case, &used));
-        case_mut(&mut scenario, name).into_iter().for_each(|case| take_removed_expectations(case, other_case));
+    for pair in &counterparts {
+        if let Some(case) = pair.own_case(&mut scenario) {
+            take_parameters(case, pair.other_case, &used);
+            take_removed_expectations(case, pair.other_case);
+        }
     }
     take_removed_expectations(&mut scenario, other);
-    let is_paired =
-        |case: &Value| counterparts.iter().any(|(_, paired)| case.as_table().is_some_and(|case| std::ptr::eq(case, *paired)));
-    for (name, case) in entries(other, "cases").filter(|(_, case)| !is_paired(case)) {
-        add_missing(&mut scenario, "cases", name, case);
-    }
+    take_removed_cases(&mut scenario, other, &counterparts);
     if let Some(varied) = other.get("experiment").and_then(|experiment| experiment.get("vary")) {
         add_missing(&mut scenario, "experiment", "vary", &Table::new().into());
         scenario["experiment"].get_mut("vary").into_iter().for_each(|own| take_removed_values(own, varied));
@@ -100,23 +92,71 @@ fn take_removed_expectations(table: &mut Table, other: &Table) {
     }
 }
 
-/// Pairs the names of a scenario's cases with the cases of the other. If as many have gone as have come, they were renamed.
-fn counterparts<'o>(scenario: &Table, other: &'o Table) -> Vec<(String, &'o Table)> {
-    let [Some(Value::Table(own)), Some(Value::Table(_))] = [scenario, other].map(|keys| keys.get("cases")) else {
-        return Vec::new();
-    };
-    let others =
-        other["cases"].as_table().into_iter().flatten().filter_map(|(name, case)| Some((name.clone(), case.as_table()?)));
-    let (mut pairs, gone): (Vec<_>, Vec<_>) = others.partition(|(name, _)| own.contains_key(name));
-    let added = Vec::from_iter(own.keys().filter(|name| pairs.iter().all(|(known, _)| known != *name)).cloned());
+/// A case of a scenario, and the case of the other scenario that it stands for.
+struct Counterpart<'o> {
+    axis: String,
+    name: String,
+    other_case: &'o Table,
+}
+
+impl Counterpart<'_> {
+    fn own_case<'s>(&self, scenario: &'s mut Table) -> Option<&'s mut Table> {
+        cases_mut(scenario, &self.axis)?.get_mut(&self.name)?.as_table_mut()
+    }
+}
+
+fn axis_keys(scenario: &Table) -> Vec<String> {
+    entries(scenario, "axes").map(|(key, _)| key.clone()).chain([CASE.to_string()]).collect()
+}
+
+fn cases<'s>(scenario: &'s Table, axis: &str) -> Vec<(&'s String, &'s Table)> {
+    let table = if axis == CASE { scenario.get("cases") } else { scenario.get("axes").and_then(|axes| axes.get(axis)) };
+    table.and_then(Value::as_table).into_iter().flatten().filter_map(|(name, case)| Some((name, case.as_table()?))).collect()
+}
+
+fn cases_mut<'s>(scenario: &'s mut Table, axis: &str) -> Option<&'s mut Table> {
+    let table = if axis == CASE { scenario.get_mut("cases") } else { scenario.get_mut("axes")?.get_mut(axis) };
+    table?.as_table_mut()
+}
+
+/// Pairs the cases of one axis with those of the other scenario. If as many have gone as have come, they were renamed.
+fn counterparts<'o>(scenario: &Table, other: &'o Table, axis: &str) -> Vec<Counterpart<'o>> {
+    let own = Vec::from_iter(cases(scenario, axis).into_iter().map(|(name, _)| name));
+    let (mut pairs, gone): (Vec<_>, Vec<_>) = cases(other, axis).into_iter().partition(|(name, _)| own.contains(name));
+    let added = Vec::from_iter(own.into_iter().filter(|name| pairs.iter().all(|(known, _)| known != name)));
     if added.len() == gone.len() {
         pairs.extend(added.into_iter().zip(gone.into_iter().map(|(_, case)| case)));
     }
-    pairs
+    pairs.into_iter().map(|(name, other_case)| Counterpart { axis: axis.to_string(), name: name.clone(), other_case }).collect()
 }
 
-fn case_mut<'s>(scenario: &'s mut Table, name: &str) -> Option<&'s mut Table> {
-    scenario.get_mut("cases")?.get_mut(name)?.as_table_mut()
+/// Removes the cases without a counterpart that set a protocol, of which the other scenario knows nothing.
+fn remove_unknown_protocols(scenario: &mut Table, counterparts: &[Counterpart<'_>]) {
+    for axis in axis_keys(scenario) {
+        let is_unknown = |name: &str, case: &Value| {
+            !counterparts.iter().any(|pair| pair.axis == axis && pair.name == name)
+                && case.as_table().is_some_and(|case| case.keys().any(|key| is_of_protocol(key)))
+        };
+        cases_mut(scenario, &axis).into_iter().for_each(|cases| cases.retain(|name, case| !is_unknown(name, case)));
+    }
+    // An axis must have a case.
+    if let Some(Value::Table(axes)) = scenario.get_mut("axes") {
+        axes.retain(|_, axis| axis.as_table().is_none_or(|cases| cases.values().any(Value::is_table)));
+    }
+}
+
+fn take_removed_cases(scenario: &mut Table, other: &Table, counterparts: &[Counterpart<'_>]) {
+    let is_paired = |case: &Table| counterparts.iter().any(|pair| std::ptr::eq(case, pair.other_case));
+    for axis in axis_keys(other) {
+        for (name, case) in cases(other, &axis).into_iter().filter(|(_, case)| !is_paired(case)) {
+            let case = Value::from(case.clone());
+            if axis == CASE {
+                add_missing(scenario, "cases", name, &case);
+            } else if let Value::Table(axes) = scenario.entry("axes").or_insert_with(|| Table::new().into()) {
+                add_missing(axes, &axis, name, &case);
+            }
+        }
+    }
 }
 
 /// In a case, a key may be a whole path.

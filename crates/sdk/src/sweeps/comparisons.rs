@@ -12,13 +12,12 @@ use quorate_lab_core::compare::gate::LEADER_RECOVERY;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::relative::{self, Pair, Terms};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::sweep::PointVerdict;
+use quorate_lab_core::sweep::{Axis, PointVerdict};
 use quorate_run::measure::notes::RunNotes;
 use quorate_run::run::Unanswered;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::expect::relative::RelativeBound;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::text::cases::CASE;
 use std::cell::OnceCell;
 
 /// The runs before and after, paired by their seeds.
@@ -185,12 +184,16 @@ pub(crate) fn compare_cases(results: &Results, point: u64) -> Result<Vec<Compari
 
 /// `None` if the sweep has not stored them, and its scenario cannot be loaded.
 fn bounds_at(results: &Results, point: u64) -> Option<Vec<RelativeBound>> {
-    let Some(cases) = results.manifest.axes.iter().find(|axis| axis.key == CASE) else { return Some(Vec::new()) };
+    let axes = &results.manifest.axes;
+    if !axes.iter().any(Axis::is_named) {
+        return Some(Vec::new());
+    }
     let mut bounds = match &results.comparisons {
         Some(stored) => stored.bounds(point).to_vec(),
         None => results.plan(point)?.relative_bounds,
     };
-    bounds.retain(|bound| bound.reference_case.as_ref().is_some_and(|case| cases.values.contains(case)));
+    let has_run = |key: &str, case: &String| axes.iter().any(|axis| axis.key == key && axis.values.contains(case));
+    bounds.retain(|bound| bound.reference_case.as_ref().is_some_and(|case| has_run(&bound.axis, case)));
     Some(bounds)
 }
 
@@ -202,7 +205,7 @@ fn judge_bounds(results: &Results, point: u64, bounds: &[RelativeBound]) -> Resu
     let mut verdicts = Vec::new();
     for bound in bounds {
         let case = bound.reference_case.as_ref().expect("the bound refers to a case");
-        let in_reference = |set: &String| if key_of(set) == CASE { format!("{CASE}={case}") } else { set.clone() };
+        let in_reference = |set: &String| if key_of(set) == bound.axis { format!("{}={case}", bound.axis) } else { set.clone() };
         let reference: Vec<String> = settings.iter().map(in_reference).collect();
         let runs = PairedRuns::new(&results.loader, [(&stored, reference.join(" ")), (&stored, settings.join(" "))])?;
         let mut verdict = runs.judge(bound, Terms::default())?;

@@ -20,7 +20,6 @@ use quorate_lab_core::sweep::{
     to_markdown, verdicts_to_csv, verdicts_to_text,
 };
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::text::cases::CASE;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -136,7 +135,7 @@ pub(crate) fn first_failure(results: &Results, points: &[PointSummary], verdicts
         // Only all seeds together show that a statistic fails, and only all cases that a comparison does.
         None => {
             let mut varied = varied_set_args(manifest, failed.point);
-            varied.retain(|set| key_of(set) != CASE);
+            varied.retain(|set| !manifest.axes.iter().any(|axis| axis.is_named() && axis.key == key_of(set)));
             let command = run_command(loader, manifest, &[&manifest.set[..], &varied].concat(), manifest.first_seed);
             FirstFailure {
                 point: failed.point,

@@ -32,11 +32,11 @@ use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
 use quorate_lab_core::figures::sweep::source::SweepSource;
-use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid, settings};
+use quorate_lab_core::sweep::{Axis, Manifest, Sweep, settings};
 use quorate_program::folders::TemporaryFolder;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::{idle_options, risky_options, unused_settings};
-use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::axes::CASE;
 use quorate_scenario::text::short_keys::stands_for;
 use quorate_scenario::text::{Origin, Override};
 use read::Results;
@@ -150,12 +150,12 @@ fn plan_grid(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<
 
 fn plan_points(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<(Vec<Axis>, Vec<Plan>), CliError> {
     let overrides = scenario_file::overrides(set)?;
-    let axes = grid(&request.vary, &overrides).map_err(CliError::Input)?;
+    let axes = request.grid(&overrides)?;
     let points = count_points(&axes)?;
     let plan_point = |point| {
         let varied = varied_overrides(&axes, point);
         let plan = Parser::new(loader, &request.file, &[&overrides[..], &varied].concat()).parse_and_check(request.texts.clone());
-        plan.map_err(|error| describe_error_at_point(&request.vary, &varied, error))
+        plan.map_err(|error| describe_error_at_point(request, &varied, error))
     };
     let plans = (0..points).map(plan_point).collect::<Result<Vec<Plan>, CliError>>()?;
     Ok((axes, plans))
@@ -204,7 +204,7 @@ fn count_points(axes: &[Axis]) -> Result<u64, CliError> {
 
 /// The `--set` arguments of each point. A plain scenario has one.
 pub(crate) fn sets_of_points(request: &SweepRequest) -> Result<Vec<Vec<String>>, CliError> {
-    let axes = grid(&request.vary, &scenario_file::overrides(&request.set)?).map_err(CliError::Input)?;
+    let axes = request.grid(&scenario_file::overrides(&request.set)?)?;
     let varied = |point| settings(&axes, point).into_iter().map(|(key, value)| format!("{key}={value}"));
     Ok((0..count_points(&axes)?).map(|point| request.set.iter().cloned().chain(varied(point)).collect()).collect())
 }
@@ -217,7 +217,7 @@ fn varied_overrides(axes: &[Axis], point: u64) -> Vec<Override> {
 const POINTS_MAX: u64 = 1_000_000;
 
 /// Reports an error at a point of the grid, and names the --vary flag that caused it.
-fn describe_error_at_point(vary: &[String], varied: &[Override], error: CliError) -> CliError {
+fn describe_error_at_point(request: &SweepRequest, varied: &[Override], error: CliError) -> CliError {
     let mut text = String::new();
     if let CliError::InvalidFile(errors, _) = &error {
         for problem in &errors.problems {
@@ -226,13 +226,13 @@ fn describe_error_at_point(vary: &[String], varied: &[Override], error: CliError
             let Some(axis_index) = axis_index else { continue };
             let path = if problem.path.is_empty() { String::new() } else { format!("{}: ", problem.path) };
             let value = &varied[axis_index].value;
-            text += &format!("error: --vary {}: {value}: {path}{}\n", vary[axis_index], problem.message);
+            text += &format!("error: --vary {}: {value}: {path}{}\n", request.vary[axis_index], problem.message);
             if let Some(help) = bare_range_help(&varied[axis_index]).as_ref().or(problem.help.as_ref()) {
                 text += &format!("      = help: {help}\n");
             }
             let key = &varied[axis_index].key;
             let is_bare_option = problem.path == *key && stands_for(key, &format!("protocol.NAME.{key}"));
-            if is_bare_option && varied.iter().any(|setting| setting.key == CASE) {
+            if is_bare_option && request.design.has_open_axis() && !request.chooses_cases(&request.vary[axis_index]) {
                 text += &format!("      = help: to vary it only in the cases of one protocol, write protocol.NAME.{key}\n");
             }
         }

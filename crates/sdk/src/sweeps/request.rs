@@ -1,10 +1,10 @@
-//! Combines the grid that the flags ask for with the cases and the `[experiment]` of the file.
+//! Combines the grid that the flags ask for with the axes and the `[experiment]` of the file.
 
 use crate::loading::scenario_file::overrides;
 use crate::terminal::{CliError, SourceTexts, warn_once};
-use quorate_scenario::text::cases::CASE;
+use quorate_lab_core::sweep::{Axis, grid};
+use quorate_scenario::text::Override;
 use quorate_scenario::text::experiment::Design;
-use quorate_scenario::text::short_keys::stands_for;
 use std::path::{Path, PathBuf};
 
 #[derive(Clone)]
@@ -13,7 +13,7 @@ pub(crate) struct SweepRequest {
     /// Standard input and pipes can be read only once.
     pub(crate) texts: SourceTexts,
     pub(crate) set: Vec<String>,
-    /// The arguments of `--vary`. The cases vary fastest, so that their rows stand together. Empty for a plain scenario.
+    /// The arguments of `--vary`. Named axes vary fastest, so that their rows stand together. Empty for a plain scenario.
     pub(crate) vary: Vec<String>,
     pub(crate) columns: Vec<String>,
     /// The defaults are those of the scenario.
@@ -33,18 +33,42 @@ impl SweepRequest {
         let (overrides, texts) = (overrides(set)?, SourceTexts::read(file)?);
         let design =
             Design::of(&texts.source(), &overrides).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
-        let is_free =
-            |key: &str| set.iter().chain(vary).all(|flag| !stands_for(key_of(flag), key) && !stands_for(key, key_of(flag)));
-        let written = design.vary.iter().filter(|(key, _)| is_free(key)).map(|(key, values)| format!("{key}={values}"));
-        let mut vary: Vec<String> = written.chain(vary.iter().cloned()).collect();
-        if !design.cases.is_empty() {
-            if is_free(CASE) {
-                vary.push(format!("{CASE}={}", design.cases.join(",")));
+        let flags = [overrides, parse_flags(vary)].concat();
+        let written = design.vary.iter().map(|(key, values)| Override { key: key.clone(), value: values.clone() });
+        let written = written.filter(|own| flags.iter().all(|flag| !design.have_same_key(flag, own)));
+        let written = written.map(|Override { key, value }| format!("{key}={value}"));
+        let set = Vec::from_iter(set.iter().map(|flag| in_plain_form(&design, flag)));
+        let mut vary = Vec::from_iter(written.chain(vary.iter().cloned()).map(|flag| in_plain_form(&design, &flag)));
+        let listed = parse_flags(&vary);
+        for axis in design.axes.iter().filter(|axis| !axis.is_chosen) {
+            if listed.iter().filter_map(|flag| design.axis_chosen_by(flag)).all(|other| other.key != axis.key) {
+                vary.push(format!("{}={}", axis.key, axis.names.join(",")));
             }
-            warn_of_hidden_values(&texts.name, &design, set.iter().chain(&vary));
         }
+        refuse_conflicts(&design, &vary)?;
+        warn_of_replaced_values(&texts.name, &design, &[parse_flags(&set), listed].concat());
         let columns = if columns.is_empty() { design.columns.clone() } else { columns.to_vec() };
-        Ok(SweepRequest { file: file.to_path_buf(), texts, set: set.to_vec(), vary, columns, seeds: None, seed: None, design })
+        Ok(SweepRequest { file: file.to_path_buf(), texts, set, vary, columns, seeds: None, seed: None, design })
+    }
+
+    /// The axes of the grid, with the labels of their cases. `set` has all overrides that the points share.
+    pub(crate) fn grid(&self, set: &[Override]) -> Result<Vec<Axis>, CliError> {
+        // `--set faults=[]` replaces the table, and leaves an axis of that name in the grid.
+        let replaces_table = |set: &&Override| {
+            self.design.axis_chosen_by(set).is_none() && self.design.axes.iter().any(|axis| axis.key == set.key.trim())
+        };
+        let set = Vec::from_iter(set.iter().filter(|set| !replaces_table(set)).cloned());
+        let mut axes = grid(&self.vary, &set).map_err(CliError::Input)?;
+        for axis in &mut axes {
+            let first = Override { key: axis.key.clone(), value: axis.values[0].clone() };
+            axis.labels = self.design.axis_chosen_by(&first).map(|named| named.labels.iter().cloned().collect());
+        }
+        Ok(axes)
+    }
+
+    /// Whether an argument of `--set` or `--vary` chooses among the cases of an axis.
+    pub(crate) fn chooses_cases(&self, argument: &str) -> bool {
+        Override::parse(argument).is_some_and(|flag| self.design.axis_chosen_by(&flag).is_some())
     }
 
     /// A seed alone is the only one to run.
@@ -53,15 +77,26 @@ impl SweepRequest {
     }
 }
 
-fn warn_of_hidden_values<'a>(file: &str, design: &Design, flags: impl Iterator<Item = &'a String>) {
-    for key in flags.map(|flag| key_of(flag)) {
-        let is_hidden = |own: &String| {
-            stands_for(key, own) || own.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
-        };
-        if let Some(own) = design.keys_of_cases.iter().find(|own| is_hidden(own)) {
-            let key = if own.starts_with(key) { key } else { own };
-            let advice = format!("to change one case, write cases.NAME.{key}");
-            warn_once(&[format!("{file}: warning: {key}: this replaces the values that the cases give it; {advice}")]);
-        }
+/// Leaves out the malformed arguments, which the grid reports.
+fn parse_flags(arguments: &[String]) -> Vec<Override> {
+    arguments.iter().filter_map(|argument| Override::parse(argument)).collect()
+}
+
+/// Turns `axes.net.use="wan"` into `net=wan`, so that a case has one spelling in all grids and results. No name contains a quote.
+fn in_plain_form(design: &Design, argument: &str) -> String {
+    let shorten = |flag: Override| Some(format!("{}={}", design.axis_chosen_by(&flag)?.key, flag.value.replace(['"', '\''], "")));
+    Override::parse(argument).and_then(shorten).unwrap_or_else(|| argument.to_string())
+}
+
+/// Fails if a varied key would undo what the values of a varied axis set.
+pub(crate) fn refuse_conflicts(design: &Design, vary: &[String]) -> Result<(), CliError> {
+    design.describe_conflict(&parse_flags(vary)).map_or(Ok(()), |message| Err(CliError::Input(message)))
+}
+
+fn warn_of_replaced_values(file: &str, design: &Design, flags: &[Override]) {
+    for flag in flags.iter().filter(|flag| design.axis_chosen_by(flag).is_none()) {
+        let open_axes = design.axes.iter().filter(|axis| !axis.is_chosen);
+        let warnings = open_axes.filter_map(|axis| axis.describe_replacement(flag.key.trim()));
+        warn_once(&Vec::from_iter(warnings.map(|warning| format!("{file}: warning: {warning}"))));
     }
 }

@@ -146,7 +146,8 @@ impl SweepChart {
 
     fn draw_values(&self, values: &Values, verdicts: &[PointVerdict], is_for_csv: bool) -> Chart {
         let (y, x) = values.estimates.split_at(self.y.len());
-        let key_axis = self.layout.along.as_ref().map(|key| key_axis(key, self.must_x_be_numeric));
+        let along = self.layout.along.as_ref().map(|key| if is_for_csv { key.without_labels() } else { key.clone() });
+        let key_axis = along.map(|key| key_axis(&key, self.must_x_be_numeric));
         let drawing = Drawing {
             chart: self,
             key_axis,

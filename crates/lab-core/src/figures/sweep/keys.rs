@@ -57,7 +57,8 @@ pub(super) fn unquoted(value: &str) -> &str {
 }
 
 /// Returns the values of a key, if all are numbers of one kind.
-pub(super) fn amounts(sweep::Axis { key, values }: &sweep::Axis) -> Option<Vec<Amount>> {
+pub(super) fn amounts(axis: &sweep::Axis) -> Option<Vec<Amount>> {
+    let sweep::Axis { key, values, labels: None } = axis else { return None };
     let amounts: Vec<Amount> = values.iter().map(|value| Amount::of_setting(key, value)).collect::<Option<_>>()?;
     amounts.iter().all(|amount| Amount { value: amounts[0].value, ..*amount } == amounts[0]).then_some(amounts)
 }
@@ -74,39 +75,56 @@ pub(super) fn describe_value(key: &str, value: &str) -> String {
     }
 }
 
-/// Describes a point of a grid for the legend: `fanout 1, loss 10 %`.
-pub fn describe_point(axes: &[sweep::Axis], point: u64) -> String {
-    let settings = sweep::settings(axes, point).into_iter();
-    let settings = settings.map(|(key, value)| format!("{} {}", labels::short_label(key), describe_value(key, value)));
-    settings.collect::<Vec<_>>().join(", ")
+/// The text of a value in a figure: its label, if it is a case that has one.
+pub(super) fn label_value(axis: &sweep::Axis, value: &str) -> String {
+    let Some(labels) = &axis.labels else { return describe_value(&axis.key, value) };
+    labels.get(unquoted(value)).map_or(unquoted(value), String::as_str).to_string()
 }
 
-/// Like [`describe_point`], but the name of a protocol or a case stands alone.
-pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
-    let describe = |(key, value): (&str, &str)| match key {
-        "protocol" | "case" => describe_value(key, value),
-        _ => format!("{} {}", labels::short_label(key), describe_value(key, value)),
+/// `describe` gets the key and the text of each value that is no case. A case stands alone.
+fn describe_with(axes: &[sweep::Axis], point: u64, describe: impl Fn(&str, String) -> String) -> String {
+    let describe_setting = |(axis, (key, value)): (&sweep::Axis, (&str, &str))| match label_value(axis, value) {
+        text if axis.is_named() => text,
+        text => describe(key, text),
     };
-    sweep::settings(axes, point).into_iter().map(describe).collect::<Vec<_>>().join(", ")
+    axes.iter().zip(sweep::settings(axes, point)).map(describe_setting).collect::<Vec<_>>().join(", ")
+}
+
+/// Describes a point of a grid for a figure: `fanout 1, loss 10 %, Wide area`.
+pub fn describe_point(axes: &[sweep::Axis], point: u64) -> String {
+    describe_with(axes, point, |key, value| format!("{} {value}", labels::short_label(key)))
+}
+
+/// Like [`describe_point`], but for the data of a figure, where a case has its name: `fanout 1, loss 10 %, wan`.
+pub fn name_point(axes: &[sweep::Axis], point: u64) -> String {
+    describe_point(&Vec::from_iter(axes.iter().map(sweep::Axis::without_labels)), point)
+}
+
+/// Like [`describe_point`], but the name of a protocol stands alone too.
+pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
+    describe_with(axes, point, |key, value| match key {
+        "protocol" => value,
+        _ => format!("{} {value}", labels::short_label(key)),
+    })
 }
 
 /// Like [`describe_briefly`], but a symbol gets an equals sign: `r = 2`.
 pub(super) fn describe_for_legend(axes: &[sweep::Axis], point: u64) -> String {
-    let describe = |(key, value): (&str, &str)| match labels::short_label(key) {
-        _ if ["protocol", "case"].contains(&key) => describe_value(key, value),
-        label if labels::is_symbol(&label) => format!("{label} = {}", describe_value(key, value)),
-        label => format!("{label} {}", describe_value(key, value)),
-    };
-    sweep::settings(axes, point).into_iter().map(describe).collect::<Vec<_>>().join(", ")
+    describe_with(axes, point, |key, value| match labels::short_label(key) {
+        _ if key == "protocol" => value,
+        label if labels::is_symbol(&label) => format!("{label} = {value}"),
+        label => format!("{label} {value}"),
+    })
 }
 
 /// Builds the horizontal axis for a key whose numbers ascend, and returns the position of each value. Names are spaced evenly, as
 /// are a few numbers that would crowd together, unless `must_be_numeric`.
 pub(super) fn key_axis(varied: &sweep::Axis, must_be_numeric: bool) -> (Axis, Vec<f64>) {
-    let sweep::Axis { key, values } = varied;
-    let (label, amounts) = (labels::key_label(key), amounts(varied).unwrap_or_default());
+    let sweep::Axis { key, values, .. } = varied;
+    let label = if varied.is_named() { labels::short_label(key) } else { labels::key_label(key) };
+    let amounts = amounts(varied).unwrap_or_default();
     let numbers: Vec<f64> = amounts.iter().map(|amount| amount.value).collect();
-    let names = values.iter().map(|value| describe_value(key, value));
+    let names = values.iter().map(|value| label_value(varied, value));
     let scale = numbers.first().zip(numbers.last()).and_then(|(&first, &last)| {
         let smallest_gap = numbers.windows(2).map(|pair| pair[1] - pair[0]).fold(f64::INFINITY, f64::min);
         let is_even = numbers.len() > 2 && smallest_gap * (numbers.len() - 1) as f64 > 0.99 * (last - first);

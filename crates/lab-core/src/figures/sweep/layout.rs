@@ -32,7 +32,10 @@ impl Layout {
             let axis = find_key(axes, "--at", key)?;
             let values = &axes[axis].values;
             let index = values.iter().position(|known| unquoted(known) == unquoted(value));
-            fixed_indices[axis] = Some(index.ok_or_else(|| format!("--at {text}: {key} has the values {}", values.join(", ")))?);
+            fixed_indices[axis] = Some(index.ok_or_else(|| {
+                let suggestion = did_you_mean(value, values.iter().map(String::as_str).filter(|_| axes[axis].is_named()));
+                format!("--at {text}: {key} has the values {}{suggestion}", values.join(", "))
+            })?);
         }
         let by_axes = options.by.iter().map(|key| find_key(axes, "--by", key)).collect::<Result<Vec<usize>, String>>()?;
         let free_axes = || (0..axes.len()).filter(|axis| fixed_indices[*axis].is_none() && !by_axes.contains(axis));
@@ -77,7 +80,7 @@ impl Layout {
             }
         }
         let sorted =
-            |axis: &Axis| Axis { key: axis.key.clone(), values: order.iter().map(|index| axis.values[*index].clone()).collect() };
+            |axis: &Axis| Axis { values: order.iter().map(|index| axis.values[*index].clone()).collect(), ..axis.clone() };
         Ok(Layout { along: along.map(|axis| sorted(&axes[axis])), line_keys, points })
     }
 

@@ -1,7 +1,7 @@
 //! Turns the values of a sweep into plots, one for each unit. Colours and markers tell the lines apart, and dashes the measures.
 
 use super::SweepChart;
-use super::keys::{amounts, describe_briefly, describe_point};
+use super::keys::{amounts, describe_briefly, name_point};
 use super::shown::{Shown, bounded_metric, comparison};
 use super::verdicts::{culprits, verdict_marks};
 use crate::figures::legend_entry;
@@ -153,7 +153,7 @@ impl Drawing<'_> {
         for (&measure, measure_label) in group.iter().zip(&measure_labels) {
             let (name, rank) = (measures[measure].name(), sharing.iter().position(|index| *index == measure));
             for (line, samples) in samples[measure].chunks(layout.line_length()).enumerate() {
-                let [line_name, line_label] = [describe_point, describe_briefly].map(|name| name(&layout.line_keys, line as u64));
+                let [line_name, line_label] = [name_point, describe_briefly].map(|name| name(&layout.line_keys, line as u64));
                 let (name, label, style, dashes) = match (has_lines, rank) {
                     (false, _) => (name.clone(), measure_label.clone(), measure, None),
                     (true, None) => (line_name, line_label, line, (!sharing.is_empty()).then_some(0)),
@@ -211,7 +211,7 @@ impl Drawing<'_> {
         let length = layout.line_length();
         for (line, (samples, bounds)) in samples.chunks(length).zip(bounds.chunks(length)).enumerate() {
             let sample = |(sample, bound): (&Option<Point>, &Option<f64>)| Some(Point::new(sample.as_ref()?.x, (*bound)?));
-            let line = describe_point(&layout.line_keys, line as u64);
+            let line = name_point(&layout.line_keys, line as u64);
             let full_name = if line.is_empty() { name.clone() } else { format!("{line}, {name}") };
             let curve = Curve::new(full_name, NEUTRAL, Mark::Formula, samples.iter().zip(bounds).filter_map(sample).collect());
             plot.curves.push(curve.with_legend(Some(name.clone())));

@@ -3,7 +3,7 @@
 use super::keys::unquoted;
 use super::measure::describe_methods;
 use super::shown::Shown;
-use super::unlike::selects_protocol;
+use super::unlike::may_change_protocol;
 use super::verdicts::culprits;
 use crate::sweep::print::place_of;
 use crate::sweep::{Manifest, PointVerdict, missing_evidence_note};
@@ -171,7 +171,7 @@ impl PointTable {
 
     pub(super) fn notes_on(&self, shown: &Shown) -> Vec<String> {
         let mut notes = Vec::new();
-        let may_compare_protocols = self.keys().any(|key| selects_protocol(&key));
+        let may_compare_protocols = self.manifest.axes.iter().any(may_change_protocol);
         if shown.metric() == Some("spread()") && may_compare_protocols && !self.is_default {
             notes.push(format!("spread() {STARTS_AT_REPLICA}."));
         }

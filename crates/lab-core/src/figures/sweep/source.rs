@@ -10,7 +10,6 @@ use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{
     Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, RelativeBound, Statistic, Subject,
 };
-use quorate_scenario::text::cases::CASE;
 
 /// The start of the names of the measures that a flag has added to a scenario.
 pub(super) const ADDED_MEASURE: &str = "measures.column_";
@@ -29,8 +28,9 @@ impl<'a> SweepSource<'a> {
     }
 
     fn relative_bounds(&self) -> Vec<RelativeBound> {
-        let case_count = self.manifest.axes.last().filter(|axis| axis.key == CASE).map_or(0, |axis| axis.values.len());
-        (0..case_count as u64).filter_map(self.plan_at).flat_map(|plan| plan.relative_bounds.clone()).collect()
+        let named_axes = self.manifest.axes.iter().enumerate().filter(|(_, axis)| axis.is_named());
+        let points = named_axes.flat_map(|(index, _)| self.manifest.points_along(index));
+        points.filter_map(self.plan_at).flat_map(|plan| plan.relative_bounds.clone()).collect()
     }
 
     /// The measures by which the cases are compared.

@@ -2,8 +2,8 @@
 
 use super::keys::unquoted;
 use super::source::SweepSource;
-use crate::sweep::Manifest;
 use crate::sweep::print::place_of;
+use crate::sweep::{Axis, Manifest};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{Access, OperationMix};
 use quorate_harness::options::OptionValue;
@@ -16,9 +16,13 @@ const POINTS_MAX: u64 = 64;
 /// This option multiplies the traffic, so it matters even if only one protocol has it.
 const FANOUT: &str = "fanout";
 
-/// Whether a key may change the protocol.
-pub(super) fn selects_protocol(key: &str) -> bool {
-    ["case", "protocol", "protocol.use"].contains(&key)
+pub(super) fn may_change_protocol(axis: &Axis) -> bool {
+    axis.is_named() || ["protocol", "protocol.use"].contains(&axis.key.as_str())
+}
+
+/// The indices of the axes that may change the protocol.
+fn protocol_axes(manifest: &Manifest) -> Vec<usize> {
+    (0..manifest.axes.len()).filter(|index| may_change_protocol(&manifest.axes[*index])).collect()
 }
 
 fn is_read_only(mix: &OperationMix) -> bool {
@@ -82,21 +86,18 @@ fn note_on_headers(source: SweepSource<'_>, plans: &[(u64, Plan)]) -> Option<Str
 /// One sentence for each way in which some rows differ. Empty if all rows are alike.
 pub(super) fn notes(source: SweepSource<'_>) -> Vec<String> {
     let manifest = source.manifest;
-    let protocol_axis = manifest.axes.iter().position(|axis| selects_protocol(&axis.key));
+    let protocol_axes = protocol_axes(manifest);
     // Every protocol has its turn, even if it is the slowest key.
-    let stride: u64 =
-        protocol_axis.map_or(1, |axis| manifest.axes[axis + 1..].iter().map(|later| later.values.len() as u64).product());
+    let stride = protocol_axes.last().map_or(1, |axis| manifest.stride(*axis));
     let points = (0..manifest.points()).step_by(stride as usize).take(POINTS_MAX as usize);
     let mut groups: Vec<(Option<String>, Vec<String>)> = Vec::new();
     let mut protocols: Vec<&str> = Vec::new();
     for (point, plan) in points.filter_map(|point| Some((point, (source.plan_at)(point)?))) {
-        let place = match protocol_axis {
-            Some(axis) => unquoted(manifest.settings(point)[axis].1).to_string(),
-            None => place_of(manifest, point),
-        };
+        let names = Vec::from_iter(protocol_axes.iter().map(|axis| unquoted(manifest.settings(point)[*axis].1)));
+        let place = if names.is_empty() { place_of(manifest, point) } else { names.join(" ") };
         protocols.push(plan.protocol.name);
         // Within one protocol, how far an update reaches is what the sweep studies.
-        let clause = peculiarity(&plan).filter(|_| protocol_axis.is_some() || only_reads(&plan));
+        let clause = peculiarity(&plan).filter(|_| !names.is_empty() || only_reads(&plan));
         match groups.iter_mut().find(|(known, _)| *known == clause) {
             Some((_, places)) if places.contains(&place) => {}
             Some((_, places)) => places.push(place),
@@ -116,9 +117,7 @@ pub(super) fn notes(source: SweepSource<'_>) -> Vec<String> {
 /// The first plan of each protocol among the rows.
 pub(super) fn protocols(source: SweepSource<'_>) -> Vec<Plan> {
     let manifest = source.manifest;
-    let Some(axis) = manifest.axes.iter().position(|axis| selects_protocol(&axis.key)) else { return Vec::new() };
-    let stride: usize = manifest.axes[axis + 1..].iter().map(|later| later.values.len()).product();
-    let points = (0..manifest.points()).step_by(stride).take(manifest.axes[axis].values.len().min(POINTS_MAX as usize));
+    let points = protocol_axes(manifest).into_iter().flat_map(|axis| manifest.points_along(axis).take(POINTS_MAX as usize));
     let mut plans: Vec<Plan> = Vec::new();
     for plan in points.filter_map(source.plan_at) {
         if plans.iter().all(|known| known.protocol.name != plan.protocol.name) {

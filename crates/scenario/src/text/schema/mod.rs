@@ -120,7 +120,7 @@ impl Key {
 /// Whether `10%` and `0.1` differ for the key of an override. For a set of nodes, `100%` is all nodes, and `1` is one.
 pub fn needs_percent_sign(path: &str) -> bool {
     let names: Vec<&str> = path.trim().split(['.', '[']).filter(|name| name.starts_with(char::is_alphabetic)).collect();
-    let names = if let ["cases", _, names @ ..] = &names[..] { names } else { &names };
+    let names = if let ["cases", _, names @ ..] | ["axes", _, _, names @ ..] = &names[..] { names } else { &names };
     let mut keys = SCENARIO;
     let declared =
         names.iter().map_while(|name| keys.iter().find(|key| key.name == *name).inspect(|key| keys = help::child_keys(key)));

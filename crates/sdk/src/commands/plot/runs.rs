@@ -12,7 +12,7 @@ use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{
     Chart, DistributionFigure, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw,
 };
-use quorate_lab_core::sweep::{grid, settings};
+use quorate_lab_core::sweep::settings;
 use quorate_playground::pictures::default_chart;
 use quorate_run::measure::notes::RunNotes;
 use quorate_run::run::RunReport;
@@ -27,7 +27,7 @@ const LINES_MAX: u64 = 6;
 pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepRequest) -> Result<Drawn, CliError> {
     let path = &request.file;
     reject_sweep_flags(flags, "no key is varied (--vary KEY=A,B,C)")?;
-    let axes = grid(&request.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
+    let axes = request.grid(&scenario_file::overrides(&flags.set)?)?;
     let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).fold(1, u64::saturating_mul);
     if points > LINES_MAX {
         return Err(CliError::Input(format!(

@@ -32,7 +32,7 @@ pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> 
 /// Runs a scenario over a grid and draws the result.
 pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRequest) -> Result<Drawn, CliError> {
     // An experiment in a file has the same seeds in its figure as in its table.
-    let is_written = !request.design.cases.is_empty() || !request.design.vary.is_empty();
+    let is_written = request.design.has_open_axis() || !request.design.vary.is_empty();
     let seeds = flags.seeds.map(u64::from).or((!is_written).then_some(SEEDS_DEFAULT));
     let request = SweepRequest { seed: flags.seed, seeds, ..request };
     let sweep = plan_sweep(loader, &request, &[&request.columns[..], flags.x.as_slice()].concat())?;
