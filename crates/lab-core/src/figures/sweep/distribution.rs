@@ -2,7 +2,7 @@
 
 use super::layout::Layout;
 use super::source::SweepSource;
-use super::{SweepFigureOptions, SweepMeasure, describe_point};
+use super::{SweepFigureOptions, SweepMeasure, describe_point, name_point};
 use crate::figures::Chart;
 use crate::figures::distribution::{DistributionFigure, NO_STATISTIC};
 use quorate_harness::hosted::intern;
@@ -38,13 +38,16 @@ impl SweepDistribution {
         Ok(SweepDistribution { measure, points })
     }
 
-    /// Draws the values of the runs at each of [`SweepDistribution::points`].
+    /// Draws the values of the runs at each of [`SweepDistribution::points`]. Returns the figure, and the source of its CSV.
     ///
     /// # Errors
     /// Fails if no run has a value.
-    pub fn draw(&self, values: Vec<Vec<Option<f64>>>) -> Result<Chart, String> {
+    pub fn draw(&self, values: Vec<Vec<Option<f64>>>) -> Result<[Chart; 2], String> {
         let manifest = &self.measure.manifest;
-        let groups: Vec<_> = self.points.iter().map(|point| describe_point(&manifest.axes, *point)).zip(values).collect();
-        DistributionFigure { metric: intern(self.measure.metric()), unit: self.measure.unit() }.draw(&manifest.scenario, &groups)
+        let figure = DistributionFigure { metric: intern(self.measure.metric()), unit: self.measure.unit() };
+        let mut groups: Vec<_> = self.points.iter().map(|point| describe_point(&manifest.axes, *point)).zip(values).collect();
+        let chart = figure.draw(&manifest.scenario, &groups)?;
+        groups.iter_mut().zip(&self.points).for_each(|((name, _), point)| *name = name_point(&manifest.axes, *point));
+        Ok([chart, figure.draw(&manifest.scenario, &groups)?])
     }
 }

@@ -10,7 +10,7 @@ use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{
-    Chart, DistributionFigure, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw,
+    Chart, DistributionFigure, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw, name_point,
 };
 use quorate_lab_core::sweep::settings;
 use quorate_playground::pictures::default_chart;
@@ -40,7 +40,8 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepR
         let sets = [&flags.set[..], &varied].concat();
         let plan = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts).load()?;
         groups.push(Group {
-            name: describe_point(&axes, point),
+            name: name_point(&axes, point),
+            label: describe_point(&axes, point),
             first_seed: flags.seed.unwrap_or(plan.seed),
             seeds: flags.seeds.map(u64::from),
             notes: Vec::new(),
@@ -61,6 +62,7 @@ pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Re
     }
     let group = Group {
         name: String::new(),
+        label: String::new(),
         plan: result.plan.clone(),
         first_seed: result.first_seed,
         seeds: result.seeds,
@@ -87,7 +89,10 @@ fn reject_sweep_flags(flags: &PlotFlags, reason: &str) -> Result<(), CliError> {
 
 /// The runs of one labelled line.
 struct Group<'a> {
+    /// Its text in the data.
     name: String,
+    /// Its text in the figure.
+    label: String,
     plan: Plan,
     first_seed: u64,
     /// `None` for a single run.
@@ -110,14 +115,29 @@ impl Group<'_> {
             extract_from_seeds(&self.plan, self.first_seed, self.seeds.unwrap_or(1), flags.threads, &self.run_error, extract)?;
         let (runs, notes) = runs.into_iter().unzip();
         self.notes = notes;
-        Ok((self.name.clone(), runs))
+        Ok((self.label.clone(), runs))
     }
 }
 
-/// `text` is the value that the chart shows, if the user wrote one.
-fn with_caveats(mut chart: Chart, groups: &[Group<'_>], text: &str, digest: Digest) -> Drawn {
-    chart.add_caveats(caveats_of_runs(groups.iter().flat_map(|group| &group.notes), text));
-    Drawn { chart, data: None, digest }
+/// Draws the runs under the labels of their groups, and for the data under their names. `text` is the value that the chart shows,
+/// if the user wrote one.
+fn draw_with_data<T>(
+    groups: &[Group<'_>],
+    mut runs: Vec<(String, Vec<T>)>,
+    text: &str,
+    digest: Digest,
+    draw: impl Fn(&[(String, Vec<T>)]) -> Result<Chart, String>,
+) -> Result<Drawn, String> {
+    let draw_with_caveats = |runs: &[(String, Vec<T>)]| {
+        let mut chart = draw(runs)?;
+        chart.add_caveats(caveats_of_runs(groups.iter().flat_map(|group| &group.notes), text));
+        Ok::<Chart, String>(chart)
+    };
+    let chart = draw_with_caveats(&runs)?;
+    runs.iter_mut().zip(groups).for_each(|((name, _), group)| name.clone_from(&group.name));
+    let has_labels = groups.iter().any(|group| group.label != group.name);
+    let data = has_labels.then(|| draw_with_caveats(&runs)).transpose()?;
+    Ok(Drawn { chart, data, digest })
 }
 
 /// Computes the digest as `quorate run` prints it: combined for `--seeds` or several runs, and otherwise that of the single run.
@@ -144,15 +164,15 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, Cli
         }
     };
     let runs = groups.iter_mut().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
-    let chart = match kind {
-        Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?,
-        None => match default_chart(&groups[0].plan, &runs) {
-            Ok(chart) => chart,
-            // Runs without operations or updates, such as elections, still have messages to show.
-            Err(_) => return draw_metrics(flags, groups, &["rate(messages.total)".to_string()]),
-        },
-    };
-    Ok(with_caveats(chart, groups, "", result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+    let (plan, digest) = (&groups[0].plan, result_digest(&runs, |run| run.digest, groups[0].seeds.is_some()));
+    match kind {
+        Some(kind) => {
+            draw_with_data(groups, runs, "", digest, |runs| draw(kind, plan, runs)).map_err(|reason| no_figure(flags, &reason))
+        }
+        // Runs without operations or updates, such as elections, still have messages to show.
+        None => draw_with_data(groups, runs, "", digest, |runs| default_chart(plan, runs))
+            .or_else(|_| draw_metrics(flags, groups, &["rate(messages.total)".to_string()])),
+    }
 }
 
 fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, CliError> {
@@ -166,8 +186,9 @@ fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Draw
     });
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let values: Vec<_> = runs.iter().map(|(name, runs)| (name.clone(), runs.iter().map(|(_, value)| *value).collect())).collect();
-    let figure = figure.draw(&groups[0].plan.name, &values).map_err(|reason| no_figure(flags, &reason))?;
-    Ok(with_caveats(figure, groups, text, result_digest(&runs, |(digest, _)| *digest, true)))
+    let digest = result_digest(&runs, |(digest, _)| *digest, true);
+    let drawn = draw_with_data(groups, values, text, digest, |values| figure.draw(&groups[0].plan.name, values));
+    drawn.map_err(|reason| no_figure(flags, &reason))
 }
 
 fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) -> Result<Drawn, CliError> {
@@ -178,8 +199,8 @@ fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) 
     }
     let runs = groups.iter_mut().zip(&figures).map(|(group, figure)| group.run(flags, |report| figure.measure(report)));
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
-    let chart = figures[0].draw(&runs).map_err(|reason| no_figure(flags, &reason))?;
-    Ok(with_caveats(chart, groups, "", result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+    let digest = result_digest(&runs, |run| run.digest, groups[0].seeds.is_some());
+    draw_with_data(groups, runs, "", digest, |runs| figures[0].draw(runs)).map_err(|reason| no_figure(flags, &reason))
 }
 
 fn no_figure(flags: &PlotFlags, reason: &str) -> CliError {

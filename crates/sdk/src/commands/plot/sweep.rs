@@ -80,9 +80,11 @@ fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'
         }
         groups.push(values);
     }
-    let mut chart = figure.draw(groups).map_err(CliError::Input)?;
-    chart.add_caveats(caveats_of_runs(notes.iter(), distributed_metric(flags)?));
-    Ok(Drawn { chart, data: None, digest: digest_of_rows(flags, results)? })
+    let [mut chart, mut data] = figure.draw(groups).map_err(CliError::Input)?;
+    let caveats = caveats_of_runs(notes.iter(), distributed_metric(flags)?);
+    chart.add_caveats(caveats.clone());
+    data.add_caveats(caveats);
+    Ok(Drawn { chart, data: Some(data), digest: digest_of_rows(flags, results)? })
 }
 
 /// Computes the digest over all rows and columns, as `quorate merge` prints it, if the figure shows it.
