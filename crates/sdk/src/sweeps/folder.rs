@@ -97,7 +97,10 @@ impl Folder {
     pub(crate) fn claim(&self, sweep: &Sweep, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
         create_folder(&self.path)?;
         match self.manifest()? {
-            Some(existing) => self.check_same_sweep(manifest, &existing)?,
+            Some(existing) => {
+                self.check_same_sweep(manifest, &existing)?;
+                self.update_labels(&existing, &sweep.manifest)?;
+            }
             None => self.start_sweep(sweep, scenario)?,
         }
         self.refuse_foreign_summaries()?;
@@ -107,6 +110,14 @@ impl Folder {
             Some(text) => self.write_text(scenario_copy::file_name(text), text).map(drop),
             None => Ok(()),
         }
+    }
+
+    /// Labels change no row, so the folder takes those of the latest command.
+    fn update_labels(&self, existing: &Manifest, latest: &Manifest) -> Result<(), CliError> {
+        let is_outdated = existing.has_grid_of(latest) && existing.axes != latest.axes;
+        let Some(mut document) = is_outdated.then(|| self.manifest_document()).flatten() else { return Ok(()) };
+        document["vary"] = latest.to_json()["vary"].take();
+        self.write_text(MANIFEST_FILE, &crate::terminal::json_text(&document)).map(drop)
     }
 
     /// Fails if a summary would replace a file that quorate did not write.
