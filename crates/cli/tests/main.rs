@@ -1,6 +1,7 @@
 //! Tests the command as users run it. `cargo test -p quorate --test cli NAME::` runs the tests of one file.
 
 mod authoring;
+mod axes;
 mod baselines;
 mod bases;
 mod bills;
