@@ -40,8 +40,7 @@ def load(
     if is_passed(name):
         actor, messages = unpickle(name, warns=warns)
     else:
-        file, _, class_name = name.rpartition(":")
-        file, class_name = (file, class_name) if class_name.isidentifier() else (name, "")
+        file, class_name = split_name(name)
         actor = find_class(vars(import_file(file)), file, class_name)
         messages = list(map(annotated_messages, classes_of_nodes(actor)))
     of_invariants = None if invariants_file is None else add_properties(actor, invariants_file)
@@ -62,6 +61,12 @@ def load(
         for text in (text for file, namespace in files.items() for text in misleading_patterns(file, namespace)):
             warn(text)
     return declaration, list({id(namespace): namespace for namespace in namespaces}.values()), of_invariants
+
+
+def split_name(name: str) -> tuple[str, str]:
+    """The file, and the class or else an empty text."""
+    file, _, class_name = name.rpartition(":")
+    return (file, class_name) if class_name.isidentifier() else (name, "")
 
 
 def add_properties(actor: Any, file: str) -> dict[str, Any]:

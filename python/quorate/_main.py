@@ -12,6 +12,7 @@ from ._declaration import Invalid
 from ._files import Access, Files
 from ._globals import Globals
 from ._guards import Guards
+from ._inputs import describe_inputs
 from ._installation import describe_installation
 from ._isolation import Isolation
 from ._loading import checksum, describe_error, files_of, is_passed, load
@@ -38,6 +39,7 @@ def main(compiled: bytes) -> None:
         variables = [(label, value) for (_, label), value in shared.variables()]
         code = checksum([], variables) if is_passed(name) else checksum(sources, [])
         description = json.dumps({**declaration.description, "files": sources, "checksum": code})
+        inputs = json.dumps(describe_inputs(name, invariants_file, namespaces, files) if is_first else None)
         guards.guard_dates(namespaces)
         of_handlers = Globals(declaration.classes, [namespace for namespace in namespaces if namespace is not of_invariants])
         worker = Worker(pipes, output, guards, files, declaration, shared, SharedState(of_handlers, caches))
@@ -52,7 +54,7 @@ def main(compiled: bytes) -> None:
         files.end_import()
         isolation.end_import(files.outputs)
         pipes.prefer_own_engine()
-        (access,) = pipes.exchange((True, description))
+        (access,) = pipes.exchange((True, description, inputs))
         while not isolation.fork():
             (access,) = pipes.exchange(None)
         files.begin_run(Access(access))

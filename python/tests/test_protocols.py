@@ -138,7 +138,7 @@ class Changes(unittest.TestCase):
         with unittest.mock.patch.object(protocols, "parcel", lambda: protocols.Parcel([])):
             self.assertEqual(quorate.run(scenario(), protocol=protocols.Post)["metrics"]["bytes.total"], 2 * 5)
 
-    def test_an_edit_of_the_class_is_noticed_by_a_sweep_and_a_stored_result(self) -> None:
+    def test_an_edit_of_the_class_stops_a_sweep_and_leaves_a_stored_result(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             code, keys = Path(folder, "node.py"), {"python": "node.py", "folder": folder}
             code.write_text("import quorate\nclass Node(quorate.Actor):\n    rate = 0\n")
@@ -151,7 +151,10 @@ class Changes(unittest.TestCase):
                 quorate.command("sweep", scenario(protocol={"node": keys}), **sweep)
             with contextlib.redirect_stderr(io.StringIO()) as warnings:
                 quorate.command("report", Path(folder, "run"), out=Path(folder, "run.html"), allow_programs=True)
-            self.assertIn("the class has changed", warnings.getvalue())
+            self.assertEqual(warnings.getvalue(), "")
+            Path(folder, "run", "inputs", "python", "node.py").write_text(code.read_text())
+            with self.assertRaisesRegex(quorate.Error, "inputs/python/node.py has changed"):
+                quorate.command("report", Path(folder, "run"), out=Path(folder, "run.html"), allow_programs=True)
 
 
 class Invariants(unittest.TestCase):

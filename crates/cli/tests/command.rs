@@ -278,7 +278,7 @@ fn writing_a_result_leaves_no_temporary_files() {
         check(&output, 0, &[]);
         assert!(output.stdout.starts_with("HELD"), "{}", output.stdout);
     }
-    assert_eq!(file_names(&folder.path("new/folder")), ["history.jsonl", "report.json"]);
+    assert_eq!(file_names(&folder.path("new/folder")), ["history.jsonl", "report.json", "scenario.toml"]);
     assert_eq!(folder.read("new/folder/report.json"), run(&["run", &push, "--format", "json"]).stdout);
 }
 

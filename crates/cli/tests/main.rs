@@ -69,6 +69,7 @@ mod reference;
 mod report;
 mod request_traces;
 mod reservations;
+mod result_folders;
 mod schema;
 mod search;
 mod server_museum;

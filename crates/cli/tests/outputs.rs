@@ -267,7 +267,7 @@ fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
         assert!(results.contains(&contents(&folder.path("out"))), "attempt {attempt}");
     }
     assert_eq!(folder.run(&steady_raft(lines[0])).status, 0);
-    assert_eq!(file_names(&folder.path("out")), ["histories", "notes.txt", "report.json", "runs.jsonl"]);
+    assert_eq!(file_names(&folder.path("out")), ["histories", "notes.txt", "report.json", "runs.jsonl", "scenario.toml"]);
 }
 
 /// The command has a file of the folder open only while it writes it, and `/proc` shows that even if the file has no name.

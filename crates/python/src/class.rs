@@ -1,5 +1,6 @@
 //! The classes that this process has imported, each with its entry of the registry and its idle workers.
 
+use crate::class_files::ClassFiles;
 use crate::description::Description;
 use crate::embedded::{Installation, Pool, run_embedded};
 use crate::objects::Offer;
@@ -57,6 +58,8 @@ pub(crate) struct Class {
     /// `None` if its Python cannot be embedded.
     pub(crate) installation: Option<Installation>,
     pub(crate) embedded: Mutex<Pool>,
+    /// Unset for a class that was passed, and in an embedded worker.
+    files_to_copy: OnceLock<ClassFiles>,
     /// The description as the first worker gave it, with a hash of the files.
     first_reply: String,
     idle_workers: Mutex<Vec<Worker>>,
@@ -77,6 +80,8 @@ pub(crate) struct Source {
 pub struct Loaded {
     pub protocol: &'static Protocol,
     pub files: &'static [PathBuf],
+    /// `None` if the class was passed, and has no file.
+    pub files_to_copy: Option<&'static ClassFiles>,
     /// The class's own checks with the name of a built-in one, and whether that applies too. Empty after the first import.
     pub namesakes: Vec<(&'static str, bool)>,
 }
@@ -102,14 +107,17 @@ pub fn load(
     if let Some(known) =
         classes.iter().find(|known| known.protocol.name == name.unwrap_or(&known.description.name) && known.source == source)
     {
-        return Ok(Loaded { protocol: &known.protocol, files: &known.description.files, namesakes: Vec::new() });
+        return Ok(known.loaded(Vec::new()));
     }
     let (mut worker, installation) = start_python(false, None)?;
     let reply = source.import(&mut worker, true, may_write)?;
-    let class = Class::new(name, source, reply, installation).map_err(LoadError::Class)?;
+    let class = Class::new(name, source, description_in(&reply)?, installation).map_err(LoadError::Class)?;
+    if let Some(files) = files_in(&reply) {
+        class.files_to_copy.get_or_init(|| files);
+    }
     class.keep(worker);
     classes.push(class);
-    Ok(Loaded { protocol: &class.protocol, files: &class.description.files, namesakes: class.description.namesakes() })
+    Ok(class.loaded(class.description.namesakes()))
 }
 
 fn start_python(is_silent: bool, earlier: Option<&Installation>) -> Result<(Worker, Option<Installation>), LoadError> {
@@ -133,15 +141,20 @@ fn import_error(silence: Silence) -> LoadError {
 /// Reads a worker's reply to an import.
 pub(crate) fn description_in(reply: &[u8]) -> Result<String, LoadError> {
     match marshal::read(reply).as_ref().and_then(Value::as_items) {
-        Some([Value::Bool(true), description]) => Ok(description.as_text().unwrap_or_default()),
+        Some([Value::Bool(true), description, _]) => Ok(description.as_text().unwrap_or_default()),
         Some([_, problem]) => Err(LoadError::Class(problem.as_text().unwrap_or_default())),
         _ => Err(LoadError::Machine(format!("{} does not answer as Python would; {REMEDY}", interpreter().display()))),
     }
 }
 
+/// The files in the first worker's reply to an import.
+fn files_in(reply: &[u8]) -> Option<ClassFiles> {
+    serde_json::from_str(&marshal::read(reply)?.as_items()?.get(2)?.as_text()?).ok()
+}
+
 impl Source {
-    /// Gives a new worker the class, and returns its description. Only the first warns of slips in the class.
-    fn import(&self, worker: &mut Worker, is_first: bool, may_write: bool) -> Result<String, LoadError> {
+    /// Gives a new worker the class, and returns its reply. Only the first warns of slips in the class.
+    fn import(&self, worker: &mut Worker, is_first: bool, may_write: bool) -> Result<Vec<u8>, LoadError> {
         let invariants = self.invariants.as_deref().map_or(Value::None, Value::text);
         let request = frame_of(&[
             &Value::text(&self.folder.to_string_lossy()),
@@ -150,7 +163,7 @@ impl Source {
             &Value::Bool(is_first),
             &Value::Bool(may_write),
         ]);
-        description_in(worker.exchange(&request).map_err(import_error)?)
+        Ok(worker.exchange(&request).map_err(import_error)?.to_vec())
     }
 }
 
@@ -213,11 +226,16 @@ impl Class {
             source,
             installation,
             embedded: Mutex::default(),
+            files_to_copy: OnceLock::new(),
             first_reply,
             idle_workers: Mutex::default(),
             originals: Mutex::default(),
         };
         Ok(slot.get_or_init(|| class))
+    }
+
+    fn loaded(&'static self, namesakes: Vec<(&'static str, bool)>) -> Loaded {
+        Loaded { protocol: &self.protocol, files: &self.description.files, files_to_copy: self.files_to_copy.get(), namesakes }
     }
 
     pub(crate) fn handler_limit(&self) -> Duration {
@@ -262,7 +280,7 @@ impl Class {
     }
 
     pub(crate) fn import_again(&self, mut worker: Worker) -> Result<Worker, LoadError> {
-        if self.source.import(&mut worker, false, false)? != self.first_reply {
+        if description_in(&self.source.import(&mut worker, false, false)?)? != self.first_reply {
             let problem = "the class has changed since this command first imported it; run the command again";
             return Err(LoadError::Class(problem.to_string()));
         }

@@ -9,6 +9,7 @@
 mod abort;
 mod agreement;
 pub mod class;
+pub mod class_files;
 pub mod debugger;
 mod description;
 mod effects;

@@ -18,7 +18,7 @@ macro_rules! modules {
     ($($name:literal),*) => { [$(($name, include_str!(concat!(env!("QUORATE_PACKAGE"), "/", $name, ".py")))),*] };
 }
 
-const MODULES: [(&str, &str); 30] = modules!(
+const MODULES: [(&str, &str); 31] = modules!(
     "__init__",
     "_caches",
     "_checksums",
@@ -30,6 +30,7 @@ const MODULES: [(&str, &str); 30] = modules!(
     "_files",
     "_globals",
     "_guards",
+    "_inputs",
     "_installation",
     "_isolation",
     "_loading",

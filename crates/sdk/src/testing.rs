@@ -158,7 +158,7 @@ impl ScenarioTest {
 
     fn loader(&self) -> Loader {
         let permission = if quorate_program::are_programs_allowed() { Permission::Granted } else { Permission::Missing };
-        Loader { registry: self.registry.clone(), permission, runs_seeds: true }
+        Loader { registry: self.registry.clone(), permission, runs_seeds: true, stored_code: None }
     }
 
     #[track_caller]

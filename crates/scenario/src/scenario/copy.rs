@@ -1,6 +1,7 @@
 //! Writes a copy of a scenario that behaves like the original, also under overrides. [`Plan::to_json`] cannot do that, because it
 //! has a value wherever the original has an expression, a set such as `"all"`, or a default that follows another key.
 
+use super::paths::{PathEdit, with_edits};
 use crate::expect::{Proviso, Unchanged};
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
@@ -16,7 +17,6 @@ use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
 use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{self, Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
-use quorate_engine::collections::CompactSort;
 use serde_json::{Map, Value};
 
 /// Formats the scenario as TOML, with its values as written, its constant defaults filled in, and the content of the files that it
@@ -113,14 +113,10 @@ pub fn with_paths(source: &Source<'_>, relocate: impl Fn(&str) -> String) -> Res
     let cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries).map(|case| &case.node);
     for node in cases.chain([&root]).flat_map(|table| included_paths(table, SCENARIO)) {
         if let (Position::File(span), Content::Text(path)) = (&node.position, &node.content) {
-            replacements.push((span.clone(), Value::from(relocate(path)).to_string()));
+            replacements.push((span.clone(), PathEdit::Replace(relocate(path))));
         }
     }
-    replacements.compact_sort_by_key(|(span, _)| span.start);
-    replacements.dedup();
-    let mut text = String::from_utf8_lossy(source.bytes).into_owned();
-    replacements.into_iter().rev().for_each(|(span, path)| text.replace_range(span, &path));
-    Ok(text)
+    Ok(with_edits(source, replacements))
 }
 
 /// Copies a written value. `resolved` is the same value in [`Plan::to_json`], or null if it has another form there.

@@ -2,11 +2,13 @@
 
 mod copy;
 mod idle_options;
+mod paths;
 mod unused;
 
 pub use copy::copy_for_cell;
 pub use copy::{with_defaults, with_paths};
 pub use idle_options::{BUILT_IN_PREFIX, idle_options, risky_options};
+pub use paths::{PathEdit, References, references, varied_texts, with_edits};
 pub use unused::unused_settings;
 
 use crate::draw::add_draws;

@@ -8,7 +8,7 @@ use crate::plan::Plan;
 use quorate_harness::hosted::{FOLDER, INVARIANTS};
 
 /// Keys that describe, sample or judge the runs. A bound must also survive an upgrade of its file, and must catch a planted mistake.
-const NEUTRAL_KEYS: [&str; 14] = [
+const NEUTRAL_KEYS: [&str; 15] = [
     "name",
     "summary",
     "teaches",
@@ -17,6 +17,7 @@ const NEUTRAL_KEYS: [&str; 14] = [
     "ties",
     "ci",
     "explore",
+    "figures",
     "monitoring",
     "measures",
     "expect",

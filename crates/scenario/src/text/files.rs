@@ -175,10 +175,16 @@ impl<'a> IncludedFile<'a> {
 /// Returns the files that a scenario refers to, sorted and deduplicated. Invalid paths are skipped here and reported during
 /// parsing.
 pub(super) fn collect_required_files(root: &SpannedValue<'_>) -> Vec<RequiredFile> {
-    let mut files = Vec::new();
-    collect_from_table(root, schema::SCENARIO, &mut files);
+    let mut files = Vec::from_iter(referring_values(root).into_iter().map(|(file, _)| file));
     files.sort_unstable();
     files.dedup();
+    files
+}
+
+/// Each value that names a file, as that file and the value's position.
+pub(crate) fn referring_values(root: &SpannedValue<'_>) -> Vec<(RequiredFile, Position)> {
+    let mut files = Vec::new();
+    collect_from_table(root, schema::SCENARIO, &mut files);
     files
 }
 
@@ -193,13 +199,14 @@ fn trace_file(value: &SpannedValue<'_>) -> Option<RequiredFile> {
 }
 
 /// Recursively adds the files that a table refers to.
-fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<RequiredFile>) {
+fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<(RequiredFile, Position)>) {
     for key in keys {
         let Some(child) = value.get(key.name) else { continue };
+        let placed = |file| (file, child.node.position.clone());
         match key.shape {
-            _ if holds_rows(key) && !child.is_table() => files.extend(trace_file(&child)),
+            _ if holds_rows(key) && !child.is_table() => files.extend(trace_file(&child).map(placed)),
             ValueShape::File if child.inline_json().is_some() => {}
-            ValueShape::File => files.extend(parse_required_file(&child).ok()),
+            ValueShape::File => files.extend(parse_required_file(&child).ok().map(placed)),
             ValueShape::Table(keys)
             | ValueShape::Tables(keys)
             | ValueShape::TableOrTables(keys)
@@ -217,7 +224,7 @@ fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<Re
 }
 
 /// Adds the files of the latencies anywhere below a table whose keys the schema does not know.
-fn collect_from_free_form(value: &SpannedValue<'_>, files: &mut Vec<RequiredFile>) {
+fn collect_from_free_form(value: &SpannedValue<'_>, files: &mut Vec<(RequiredFile, Position)>) {
     if value.get("empirical").is_some() {
         collect_from_table(value, schema::LATENCY, files);
     }

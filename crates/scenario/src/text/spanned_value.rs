@@ -146,6 +146,13 @@ impl<'a> SpannedValue<'a> {
         self.get(key).as_ref().unwrap_or(self).problem(message)
     }
 
+    /// Like [`SpannedValue::problem_at`], but points at the key itself.
+    pub fn problem_at_key(&self, key: &str, message: impl Into<String>) -> Box<Problem> {
+        let entry = self.node.entries().iter().find(|entry| entry.key == key);
+        let position = entry.map_or(&self.node.position, |entry| &entry.key_position);
+        position.problem(&self.child_path(key), message).with_label("here")
+    }
+
     /// Formats the value for an error message. Lists and tables appear as "a list" and "a table".
     pub fn describe(&self) -> String {
         match &self.node.content {

@@ -1,9 +1,9 @@
 //! The certificate as a JSON document, and the reading of certificates and proofs.
 
-use super::hash::Hash;
 use super::results::Results;
 use super::scenario::Scenario;
 use crate::built_in::version;
+use crate::files::hash::Hash;
 use crate::files::protect_input;
 use crate::loading::scenario_file::read_up_to;
 use crate::terminal::{CliError, PathText, json_text};
@@ -76,6 +76,12 @@ impl Version {
     pub(crate) fn current() -> Version {
         let commit = Some(version::commit().to_string()).filter(|commit| !commit.is_empty());
         Version { quorate: env!("CARGO_PKG_VERSION").to_string(), commit }
+    }
+
+    /// The version that wrote a report or a manifest.
+    pub(crate) fn of_document(document: &serde_json::Value) -> Version {
+        let text = |field: &str| document[field].as_str().map(String::from);
+        Version { quorate: text("quorate").unwrap_or_default(), commit: text("commit") }
     }
 
     /// Builds without a commit may differ although their versions are equal.

@@ -2,7 +2,6 @@
 //! `docs/certificates.md` defines the formats.
 
 pub(crate) mod document;
-mod hash;
 pub(crate) mod results;
 pub(crate) mod scenario;
 pub(crate) mod tree;

@@ -1,7 +1,7 @@
 //! What a certificate claims about its run. `certify` and `verify` compute it with the same function.
 
-use super::hash::Hash;
 use super::tree::EventTree;
+use crate::files::hash::Hash;
 use crate::loading::programs;
 use crate::terminal::CliError;
 use quorate_engine::trace::{Trace, TraceSelection};

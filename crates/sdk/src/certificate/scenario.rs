@@ -1,7 +1,8 @@
 //! The scenario of a certificate, with its overrides and data files, so that a replay reads no other file.
 
 use crate::loading::scenario_file::overrides;
-use crate::loading::{Loader, Parser, programs};
+use crate::loading::stored_scenario::{parse_stored, replacing_sets};
+use crate::loading::{Loader, programs};
 use crate::terminal::{CliError, PathText, SourceTexts};
 use quorate_harness::hosted::FOLDER;
 use quorate_program::inputs::Inputs;
@@ -48,12 +49,9 @@ impl Scenario {
             Some(DataFile { text: text_of(texts.included(&file)?), in_set: file.base == PathBase::Working, path: file.path })
         };
         let required_files = required_files(&texts.source(), &overrides(sets)?).expect("the scenario has been parsed");
-        let mut set = sets.to_vec();
-        if let Some(folder) = programs::folder_seen_from(plan, out) {
-            let key = format!("protocol.{}.{FOLDER}", plan.protocol.name);
-            set.retain(|set| set.split('=').next().map(str::trim) != Some(&key));
-            set.push(format!("{key}={}", Value::from(folder)));
-        }
+        let folder = programs::folder_seen_from(plan, out);
+        let moved = folder.map(|folder| format!("protocol.{}.{FOLDER}={}", plan.protocol.name, Value::from(folder)));
+        let set = replacing_sets(sets, moved.as_slice());
         Ok(Scenario {
             text: text_of(texts.source().bytes),
             set,
@@ -74,6 +72,6 @@ impl Scenario {
             files.add(RequiredFile { path: path.clone(), base }, path, Ok(text.clone().into_bytes()));
         }
         let texts = SourceTexts::generated(&format!("{} (scenario)", path.to_text()), self.text.clone()).with_files(files);
-        Parser { loader, path, overrides: &overrides(&self.set)?, override_folder: &|_| programs::folder_of(path) }.parse(texts)
+        parse_stored(loader, path, texts, &self.set)
     }
 }

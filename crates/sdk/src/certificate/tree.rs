@@ -1,7 +1,7 @@
 //! The Merkle tree of RFC 6962 over the events of a run, and the proof that one event is among its leaves.
 
 use super::document::FORMAT;
-use super::hash::Hash;
+use crate::files::hash::Hash;
 use crate::files::write_file;
 use crate::terminal::CliError;
 use ct_merkle::{InclusionProof, RootHash};

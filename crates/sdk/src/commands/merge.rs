@@ -1,10 +1,14 @@
-//! `quorate merge`: verifies the parts of a sweep, and prints their summary.
+//! `quorate merge`: verifies the parts of a sweep, prints their summary, and draws the figures of its scenario.
 
+use super::figures::{Destination, store_figures, stored_figures};
 use crate::flags::MergeFlags;
 use crate::loading::Loader;
 use crate::sweeps::summary::merge_and_print;
 use crate::terminal::{CliError, Status};
 
 pub(crate) fn print_summary(loader: &Loader, flags: &MergeFlags) -> Result<Status, CliError> {
-    merge_and_print(loader, flags.summary.format, &flags.summary.columns, &flags.folder)
+    let status = merge_and_print(loader, flags.summary.format, &flags.summary.columns, &flags.folder)?;
+    let Some(figures) = stored_figures(loader, &flags.folder)? else { return Ok(status) };
+    let destination = Destination { folder: &flags.folder, threads: None, format: flags.summary.format, is_sweep: true };
+    store_figures(loader, figures, destination, status)
 }

@@ -1,4 +1,8 @@
-//! The subcommands. None imports another: what two of them share belongs to a layer below.
+//! The subcommands. None imports another of its layer: what two of them share belongs to a layer below.
+
+// Layer: figures
+mod figures;
+mod plot;
 
 // Layer: commands
 mod advise;
@@ -14,7 +18,6 @@ mod manual;
 mod merge;
 mod new;
 mod playground;
-mod plot;
 mod replay;
 mod report;
 mod run;
@@ -64,7 +67,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
     if allow_programs || permission == Permission::Granted {
         quorate_program::allow_programs();
     }
-    let loader = &Loader { registry: registry.clone(), permission, runs_seeds };
+    let loader = &Loader { registry: registry.clone(), permission, runs_seeds, stored_code: None };
     let _running = (!matches!(command, Command::Playground(_))).then(note_if_slow);
     let result = match &command {
         Command::Run(flags) => run::run_file(loader, flags),
@@ -75,7 +78,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         Command::Playground(flags) => playground::serve(loader, flags),
         Command::Replay(flags) => replay::replay_schedule(loader, flags),
         Command::Certify(flags) => certify::certify_run(loader, flags),
-        Command::Verify(flags) => verify::verify_certificate(loader, flags),
+        Command::Verify(flags) => verify::verify(loader, flags),
         Command::Why(flags) => why::explain_failure(loader, flags),
         Command::Shrink(flags) => shrink::shrink_run(loader, flags),
         Command::Explore(flags) => explore::explore_scenario(loader, flags),
@@ -83,7 +86,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         Command::Merge(flags) => require_parquet().and_then(|()| merge::print_summary(loader, flags)),
         Command::Search(flags) => search::run_search(loader, flags),
         Command::Diff(flags) => diff::compare_results(loader, flags),
-        Command::Plot(flags) => plot::write_figure(loader, flags),
+        Command::Plot(flags) => figures::write_figure(loader, flags),
         Command::Table(flags) => table::run_table(loader, flags),
         Command::Advise(flags) => advise::advise(loader, flags),
         Command::Validate(flags) => validate::validate_files(loader, flags),

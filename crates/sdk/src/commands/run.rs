@@ -1,5 +1,6 @@
 //! `quorate run`: runs a scenario with one seed or many, and prints a report. With cases or varied keys, it prints their table.
 
+use super::figures::{Destination, plan_figures, store_figures};
 use crate::built_in::features::require_parquet;
 use crate::built_in::version::with_commit;
 use crate::experiment::Experiment;
@@ -9,6 +10,7 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::running::outcomes::count_outcomes;
 use crate::running::run::run_scenario;
 use crate::running::verdicts::{CheckedFile, VerdictCounts, junit, print};
+use crate::sweeps::folder::MANIFEST_FILE;
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
 use quorate_run::report::grid::Grid;
@@ -19,9 +21,24 @@ pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliE
         return count_outcomes(loader, flags, asked);
     }
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.columns)?;
-    if request.vary.is_empty() && flags.columns.is_empty() && matches!(flags.format, TableFormat::Text | TableFormat::Json) {
-        return run_scenario(ScenarioInput::new(loader, &flags.file, &flags.set).with_texts(&request.texts), flags);
+    let figures = flags.out.as_deref().map(|out| plan_figures(&request, out)).transpose()?;
+    let is_one_point =
+        request.vary.is_empty() && flags.columns.is_empty() && matches!(flags.format, TableFormat::Text | TableFormat::Json);
+    let status = match is_one_point {
+        true => run_scenario(ScenarioInput::new(loader, &flags.file, &flags.set).with_texts(&request.texts), flags)?,
+        false => run_points(loader, flags, request)?,
+    };
+    // If a sweep shares the folder with a single point, the figures are those of the sweep.
+    match flags.out.as_deref().filter(|out| !is_one_point || !out.join(MANIFEST_FILE).exists()).zip(figures) {
+        Some((folder, figures)) => {
+            let destination = Destination { folder, threads: flags.threads, format: flags.format, is_sweep: false };
+            store_figures(loader, figures, destination, status)
+        }
+        None => Ok(status),
     }
+}
+
+fn run_points(loader: &Loader, flags: &RunFlags, request: SweepRequest) -> Result<Status, CliError> {
     reject_flags_of_one_point(flags)?;
     flags.out.iter().try_for_each(|_| require_parquet())?;
     let experiment = Experiment::plan(loader, request.with_seeds(flags.seed, flags.seeds))?;

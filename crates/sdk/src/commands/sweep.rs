@@ -1,5 +1,6 @@
 //! `quorate sweep`: runs the missing parts of a sweep. Intact parts are kept, so the same command resumes an interrupted one.
 
+use super::figures::{Destination, plan_figures, store_figures};
 use crate::flags::SweepFlags;
 use crate::loading::Loader;
 use crate::resources::parallel::{progress_bar, thread_pool};
@@ -9,7 +10,8 @@ use crate::sweeps::folder::Folder;
 use crate::sweeps::part_error::PartError;
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::resume::Earlier;
-use crate::sweeps::{describe_work_error, plan_sweep, scenario_copy, summary, work};
+use crate::sweeps::scenario_copy::originals_of_sweep;
+use crate::sweeps::{describe_work_error, plan_sweep, summary, work};
 use crate::terminal::{CliError, PathText, Status, print, print_to_stderr, shell_quoted};
 use quorate_lab_core::sweep::{Manifest, Shard, format_ranges};
 use rayon::prelude::*;
@@ -20,6 +22,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.summary.columns)?;
     let (request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
     let sweep = plan_sweep(loader, &request, &[&request.design.columns[..], &flags.summary.columns].concat())?;
+    let figures = plan_figures(&request, &out)?;
     let mut sweep = sweep.with_sized_parts();
     let folder = Folder::new(&out);
     summary::check_flags(flags, &request.columns, &sweep)?;
@@ -35,8 +38,8 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
         return Ok(Status::Held);
     }
     // Only an equal hash proves that the stored rows came from this text.
-    let scenario = scenario_copy::read(&flags.file)?.filter(|_| manifest.plan == sweep.manifest.plan);
-    folder.claim(&sweep, manifest, scenario.as_deref())?;
+    let originals = (manifest.plan == sweep.manifest.plan).then(|| originals_of_sweep(loader, &request, &sweep));
+    folder.claim(&sweep, manifest, originals.as_ref())?;
     let partitioning = manifest.partitioning;
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
     let parts_to_run = missing_parts(manifest, &folder, parts.clone(), &pool)?;
@@ -57,7 +60,9 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     progress.finish_and_clear();
     result.map_err(|error| describe_work_error(loader, &request, &sweep.manifest, error))?;
     let Some(Shard { number, of }) = flags.shard else {
-        return summary::merge_and_print(loader, flags.summary.format, &request.columns, &out);
+        let status = summary::merge_and_print(loader, flags.summary.format, &request.columns, &out)?;
+        let destination = Destination { folder: &out, threads: flags.threads, format: flags.summary.format, is_sweep: true };
+        return store_figures(loader, figures, destination, status);
     };
     let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
     let (verdict, failures) = judge_shard(loader, &out, parts)?;

@@ -2,6 +2,7 @@
 
 use crate::files::scenario_files;
 use crate::flags::ValidateFlags;
+use crate::loading::figures::named_figures;
 use crate::loading::table_plan::{self, TableChanges};
 use crate::loading::{Loader, ScenarioInput};
 use crate::sweeps::request::SweepRequest;
@@ -85,6 +86,7 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
 /// Checks each case at each value of the keys that the file varies.
 fn validate_points(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
     let request = SweepRequest::read(path, sets, &[], &[])?;
+    named_figures(&request.texts, sets, path)?;
     let mut valid = ValidFile::default();
     for sets in sets_of_points(&request)? {
         let scenario = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts);

@@ -1,4 +1,10 @@
-//! `quorate verify`: replays the run of a certificate and compares the results, or checks the proof of one event.
+//! `quorate verify`: replays the run of a certificate and compares the results, or checks the proof of one event. Its submodules
+//! verify result folders.
+
+mod audit;
+mod folder;
+mod stored_run;
+mod sweep;
 
 use crate::built_in::version::with_commit;
 use crate::certificate::document::{Certificate, Version, read, to_text};
@@ -7,6 +13,7 @@ use crate::certificate::tree::Proof;
 use crate::files::write_file;
 use crate::flags::VerifyFlags;
 use crate::loading::Loader;
+use crate::loading::subject::reject_flags;
 use crate::running::inputs::{changes, describe_changes, with_inputs};
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
 use quorate_engine::stored::link_syncs_across_crashes;
@@ -35,7 +42,19 @@ struct Finding {
     explanation: Option<String>,
 }
 
-pub(crate) fn verify_certificate(loader: &Loader, flags: &VerifyFlags) -> Result<Status, CliError> {
+pub(crate) fn verify(loader: &Loader, flags: &VerifyFlags) -> Result<Status, CliError> {
+    if flags.file.is_dir() {
+        let given =
+            [("--proof", flags.proof.is_some()), ("--prove", flags.prove.is_some()), ("--events", flags.events.is_some())];
+        reject_flags(&flags.file, "this is a folder, and no certificate", &given)?;
+        return folder::verify_folder(loader, flags);
+    }
+    let given = [("--sample", flags.sample.is_some()), ("--threads", flags.threads.is_some())];
+    reject_flags(&flags.file, "this is no folder", &given)?;
+    verify_certificate(loader, flags)
+}
+
+fn verify_certificate(loader: &Loader, flags: &VerifyFlags) -> Result<Status, CliError> {
     let certificate: Certificate = read(&flags.file, "certificate", "quorate certify")?;
     let proof: Option<Proof> = flags.proof.as_deref().map(|path| read(path, "proof", "quorate verify --prove")).transpose()?;
     let edited = certificate.edited_parts();

@@ -7,7 +7,7 @@ use quorate_harness::hosted::FOLDER;
 use serde_json::Value;
 
 /// These keys change no run. The folder of a program or a class is relative to its file.
-const IGNORED_KEYS: [&str; 8] = ["name", "summary", "teaches", "seed", "expect", "measures", "ci", FOLDER];
+const IGNORED_KEYS: [&str; 9] = ["name", "summary", "teaches", "seed", "expect", "measures", "ci", "figures", FOLDER];
 const LISTED_KEYS_MAX: usize = 5;
 const VALUE_CHARS_MAX: usize = 24;
 

@@ -1,10 +1,13 @@
 //! The one way in which commands touch the user's files. Before a command starts, the module `outputs` checks every path that it
 //! will write. Readers call [`protect_input`], and writers [`write_file`].
 
+pub(crate) mod figure_folder;
+pub(crate) mod hash;
 #[cfg(feature = "parquet")]
 pub(crate) mod parquet;
 pub(crate) mod reservation;
 pub(crate) mod result_folder;
+pub(crate) mod sources;
 pub(crate) mod target;
 mod temporary;
 mod write;
@@ -104,8 +107,13 @@ pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
             }
             _ => false,
         };
+        // The user who names the folder of a sweep means its scenario.
+        let is_copy = || {
+            sources::is_copy(file, "sweep.json", |folder| folder.starts_with(path) && file.parent() != Some(path))
+                || sources::is_copy(file, "report.json", |folder| folder.starts_with(path))
+        };
         let is_skipped = is_of_result || file.ends_with("Cargo.toml");
-        may_be_ours && !is_skipped && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
+        may_be_ours && !is_skipped && !is_copy() && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
     })?;
     if files.is_empty() {
         return Err(io::Error::new(ErrorKind::NotFound, "the folder has no .toml or .json file with a scenario"));

@@ -29,9 +29,15 @@ pub(crate) struct CertifyFlags {
 
 #[derive(Args)]
 pub(crate) struct VerifyFlags {
-    /// Certificate, as written by quorate certify.
-    #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
+    /// Folder written by quorate sweep or quorate run --out, or certificate written by quorate certify.
+    #[arg(value_name = "DIR|FILE", value_hint = ValueHint::AnyPath)]
     pub(crate) file: PathBuf,
+    /// For a folder: repeat only this many runs, evenly spread over all. Default: all.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) sample: Option<u64>,
+    /// For a folder: number of threads. Does not affect results. Default: one per core.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
+    pub(crate) threads: Option<u16>,
     /// Do not replay; check only that the event of this proof belongs to the certificate's root.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with_all = ["prove", "out", "events"])]
     pub(crate) proof: Option<PathBuf>,

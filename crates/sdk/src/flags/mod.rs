@@ -4,6 +4,7 @@ mod advise;
 mod certificate;
 mod challenges;
 mod explore;
+pub(crate) mod figures;
 pub(crate) mod help;
 mod others;
 mod paper;
@@ -75,6 +76,9 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
     let no_judge =
         Arg::new(NO_JUDGE.0).long(NO_JUDGE.0).action(clap::ArgAction::SetTrue).help("Only measure, and judge no history");
     let command = NO_JUDGE.1.iter().fold(command, |command, name| command.mut_subcommand(name, |inner| inner.arg(&no_judge)));
+    // A named figure has all these flags in its scenario.
+    let keys = Vec::from_iter(figures::figure_keys(&figures::figure_command()).map(|(_, flag)| flag.get_id().clone()));
+    let command = command.mut_subcommand("plot", |plot| plot.mut_arg("figure", |figure| figure.conflicts_with_all(keys)));
     command.mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
 }
 
@@ -178,7 +182,7 @@ pub(crate) enum Command {
     /// Write a certificate of one run: its scenario, seed and results, and a Merkle root over all its events.
     #[command(arg = colour_flag("colors in error messages"))]
     Certify(CertifyFlags),
-    /// Verify a certificate by replaying its run, or check the proof that one event belongs to it.
+    /// Verify a result folder or a certificate by repeating its runs, or check the proof that one event belongs to a certificate.
     #[command(arg = colour_flag("colors in error messages"))]
     Verify(VerifyFlags),
     /// Reduce a failing run to a small scenario in which the same check fails, and describe what happens.

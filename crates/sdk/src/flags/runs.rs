@@ -421,6 +421,9 @@ pub(crate) struct PlotFlags {
     /// Also write the plotted data to this file, as CSV.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) data: Option<PathBuf>,
+    /// Draw the figure that the scenario describes under this name, in its table of figures.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) figure: Option<String>,
     /// Kind of figure. Default: chosen to suit the result.
     #[arg(long, value_enum)]
     pub(crate) kind: Option<PlotKind>,

@@ -5,7 +5,7 @@ use super::links::first_plain_link;
 use super::unpack::unpack;
 use crate::built_in::library;
 use crate::files::protect_input;
-use crate::terminal::{CliError, PathText, json_text, warn_once};
+use crate::terminal::{CliError, PathText, warn_once};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Registry;
@@ -78,11 +78,7 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
     // With advice on what to install, the run reports a missing program.
     let command = plan.options.words(COMMAND);
     command.first().filter(|_| plan.options.words(INSTALL).is_empty()).map(|name| locate(name, folder)).transpose()?;
-    let lists =
-        plan.options.iter().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
-    let mut files: Vec<PathBuf> = lists.flatten().map(|word| folder.join(word)).filter(|path| path.is_file()).collect();
-    files.extend(files_of_tests(&plan.options, folder));
-    files.extend(files_of_nodes(&plan.options, folder));
+    let files = files_of_program(plan, folder);
     files.iter().try_for_each(|file| protect_input(file)).map_err(|error| error.reason().to_string())?;
     if !plan.options.flag(REAL_TIME)
         && let Err(reason) = check_supervisor()
@@ -94,6 +90,16 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// The files that the options of a program name. `folder` is the real one.
+pub(super) fn files_of_program(plan: &Plan, folder: &Path) -> Vec<PathBuf> {
+    let lists =
+        plan.options.iter().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
+    let mut files: Vec<PathBuf> = lists.flatten().map(|word| folder.join(word)).filter(|path| path.is_file()).collect();
+    files.extend(files_of_tests(&plan.options, folder));
+    files.extend(files_of_nodes(&plan.options, folder));
+    files
 }
 
 /// The canonical path of a folder that need not exist yet.
@@ -118,10 +124,14 @@ pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
     if library::is_built_in(&folder) {
         return library::canonical(&folder);
     }
-    let (folder, base) = (folder.canonicalize().ok()?, resolve(folder_of(file))?);
-    let shared = folder.components().zip(base.components()).take_while(|(one, other)| one == other).count();
+    Some(folder_text(&relative_path(&folder.canonicalize().ok()?, &resolve(folder_of(file))?)))
+}
+
+/// The way from the folder `base` to `path`. Neither may contain `..`.
+pub(super) fn relative_path(path: &Path, base: &Path) -> PathBuf {
+    let shared = path.components().zip(base.components()).take_while(|(one, other)| one == other).count();
     let upwards = base.components().skip(shared).map(|_| Component::ParentDir);
-    Some(folder_text(&upwards.chain(folder.components().skip(shared)).collect::<PathBuf>()))
+    upwards.chain(path.components().skip(shared)).collect()
 }
 
 /// Lets a plan find its code when it is stored as `file`.
@@ -133,17 +143,6 @@ pub(crate) fn store_folder(plan: &mut Plan, file: &Path) {
 
 /// The field of a stored report that identifies the code of a class in Python.
 pub(crate) const CLASS_FIELD: &str = "class";
-
-/// The JSON report as the result folder `out` stores it: its scenario finds the user's code from there.
-pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> String {
-    let Some(out) = out.filter(|_| plan.protocol.has_outside_code) else { return document.to_string() };
-    let mut report: serde_json::Value = serde_json::from_str(document).expect("a report is JSON");
-    if let Some(folder) = folder_seen_from(plan, &out.join("report.json")) {
-        report["scenario"]["protocol"][plan.protocol.name][FOLDER] = folder.into();
-    }
-    plan.checksum_of_class().into_iter().for_each(|checksum| report[CLASS_FIELD] = checksum.into());
-    json_text(&report)
-}
 
 fn is_real_time(plan: &Plan) -> bool {
     (plan.protocol.is_unrepeatable)(&plan.options)

@@ -7,6 +7,7 @@ use quorate_harness::hosted::PYTHON;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_python::LoadError;
 use quorate_python::class::{Loaded, load};
+use quorate_python::class_files::ClassFiles;
 use quorate_scenario::escape;
 use quorate_scenario::text::python::{PythonTable, python_tables};
 use quorate_scenario::text::{Override, PathBase, locate_error};
@@ -55,6 +56,13 @@ pub(crate) fn with_chosen_class<'r, 'a>(
 pub(crate) fn all_classes(loader: &Loader, texts: &SourceTexts, file: &Path) -> Result<Vec<&'static Protocol>, CliError> {
     let tables = python_tables(&loader.registry, &texts.source(), &[]).unwrap_or_default();
     tables.iter().map(|table| import_table(loader, table, texts, &[], Bases::beside(file))).collect()
+}
+
+/// The files of a class, which is imported unless it has been. `None` if it was passed, or cannot be imported.
+pub(super) fn files_of_class(table: &PythonTable, bases: Bases<'_>) -> Option<&'static ClassFiles> {
+    let folder = bases.of(table).join(&table.folder);
+    let load = || load(Some(&table.name), &folder, &table.class, table.invariants.as_deref(), false).ok();
+    quorate_program::are_programs_allowed().then(load)??.files_to_copy
 }
 
 fn import_table(

@@ -4,6 +4,7 @@ use super::programs::{self, Permission};
 use super::python::{Bases, with_chosen_class};
 use crate::built_in::{library, museum};
 use crate::files::protect_input;
+use crate::files::sources::{self, INPUTS_FOLDER};
 use crate::resources::memory;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program, warn_once};
 use flate2::read::MultiGzDecoder;
@@ -11,6 +12,7 @@ use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
 use quorate_run::run::{RunFailure, check_with_protocol};
 use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::varied_texts;
 use quorate_scenario::text::short_keys::stands_for;
 use quorate_scenario::text::{
     self, Files, INCLUDED_BYTES_MAX, Override, PathBase, RequiredFile, SOURCE_BYTES_MAX, Source, TRACE_BYTES_MAX,
@@ -18,6 +20,7 @@ use quorate_scenario::text::{
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 /// What a command needs to load scenarios.
 #[derive(Clone)]
@@ -26,6 +29,8 @@ pub(crate) struct Loader {
     pub(crate) permission: Permission,
     /// Otherwise the import of a class must leave the logs of earlier runs as they are.
     pub(crate) runs_seeds: bool,
+    /// A folder with copies of the classes of a result folder. They run there, so that their handlers write nothing into the result.
+    pub(crate) stored_code: Option<PathBuf>,
 }
 
 impl SourceTexts {
@@ -102,35 +107,52 @@ impl<'a> Parser<'a> {
     }
 
     pub(super) fn read_files(self, mut texts: SourceTexts) -> Result<SourceTexts, CliError> {
-        let Parser { path, overrides, override_folder, .. } = self;
+        let overrides = self.overrides;
         let required_files = match text::required_files(&texts.source(), overrides) {
             Ok(required_files) => required_files,
             Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
         };
         let traces = if required_files.is_empty() { Vec::new() } else { text::required_traces(&texts.source(), overrides) };
         for file in required_files {
-            let folder = match file.base {
-                PathBase::Scenario => path.parent().unwrap_or(Path::new("")),
-                PathBase::Working => override_folder(&file.path),
-            };
             let bytes_max = if traces.contains(&file) { TRACE_BYTES_MAX } else { INCLUDED_BYTES_MAX };
-            read_included_file(&mut texts.files, file, folder, bytes_max);
+            let path = self.locate(&texts.source(), &file);
+            read_included_file(&mut texts.files, file, &path, bytes_max);
         }
         Ok(texts)
+    }
+
+    /// The path of a data file.
+    pub(super) fn locate(self, source: &Source<'_>, file: &RequiredFile) -> PathBuf {
+        let folder = match file.base {
+            PathBase::Scenario => self.path.parent().unwrap_or(Path::new("")),
+            PathBase::Working => self.folder_of_override(source, &file.path),
+        };
+        library::join(folder, &file.path)
+    }
+
+    /// The values of `[experiment] vary` are overrides too. In the copy that a result folder has, they lead to its other copies.
+    pub(super) fn folder_of_override(self, source: &Source<'_>, value: &str) -> &'a Path {
+        let folder = self.path.parent().unwrap_or(Path::new(""));
+        let is_copy =
+            || ["sweep.json", "report.json"].iter().any(|list| sources::is_copy(self.path, list, |above| above == folder));
+        let is_varied = || varied_texts(source).iter().any(|(texts, _)| texts.iter().any(|text| text == value));
+        if value.starts_with(INPUTS_FOLDER) && is_copy() && is_varied() { folder } else { (self.override_folder)(value) }
     }
 
     /// Like [`Self::parse_with_files`], but reads no file: `texts` has them. The folders serve only to find a program.
     pub(crate) fn parse(self, texts: SourceTexts) -> Result<Plan, CliError> {
         let Parser { loader, path, overrides, override_folder } = self;
-        let bases = Bases { of_override: override_folder, ..Bases::beside(path) };
-        let (registry, class_base) = with_chosen_class(loader, &texts, overrides, bases)?;
+        let of_override = |value: &str| self.folder_of_override(&texts.source(), value);
+        let (registry, class_base) =
+            with_chosen_class(loader, &texts, overrides, Bases { of_override: &of_override, ..Bases::beside(path) })?;
+        let class_base = class_base.map(Path::to_path_buf);
         let (mut plan, warnings) =
             match quorate_scenario::scenario::parse_with_warnings(&registry, &texts.source(), overrides, &texts.files) {
                 Ok(parsed) => parsed,
                 Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
             };
         warn_once(&warnings);
-        class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
+        class_base.iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
         if plan.protocol.starts_programs {
             let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
             let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
@@ -163,15 +185,12 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Reads the files that a scenario within a report refers to, which only long traces are. Their paths are those of the command line.
-pub(crate) fn files_of_report(source: &Source<'_>) -> Files {
-    files_of_report_in(source, Path::new(""))
-}
-
+/// Reads the files that a scenario within a report refers to, which only long traces are. Their paths start at `folder`.
 pub(crate) fn files_of_report_in(source: &Source<'_>, folder: &Path) -> Files {
     let mut files = Files::of_resolved_scenario();
     for file in text::required_traces(source, &[]) {
-        read_included_file(&mut files, file, folder, TRACE_BYTES_MAX);
+        let path = library::join(folder, &file.path);
+        read_included_file(&mut files, file, &path, TRACE_BYTES_MAX);
     }
     files
 }
@@ -210,20 +229,34 @@ fn describe_unknown_name(name: &str, suggestion: &str) -> String {
     }
 }
 
-/// Reads a referenced file, relative to `folder`, into `files`. Read errors are stored too, so that the parser can report them at
-/// the reference.
-fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path, bytes_max: usize) {
-    let path = library::join(folder, &file.path);
-    let protected = protect_input(&path).map_err(|error| io::Error::other(error.reason()));
-    let bytes = match protected.and_then(|()| read_up_to(&path, bytes_max)) {
+/// Reads a referenced file, which is at `path`, into `files`. Read errors are stored too, so that the parser can report them at the
+/// reference.
+pub(super) fn read_included_file(files: &mut Files, file: RequiredFile, path: &Path, bytes_max: usize) {
+    let protected = protect_input(path).map_err(|error| io::Error::other(error.reason()));
+    let bytes = match protected.and_then(|()| read_data(path, bytes_max)) {
         Ok(bytes) if bytes.len() > bytes_max => {
             Err(format!("the file is larger than {} MiB, the limit for included files", bytes_max >> 20))
         }
         Ok(bytes) if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, bytes_max),
         Ok(bytes) => Ok(bytes),
-        Err(error) => Err(format!("{error}{}", suggest_name(&error, &path, std::iter::empty()))),
+        Err(error) => Err(format!("{error}{}", suggest_name(&error, path, std::iter::empty()))),
     };
     files.add(file, path.to_text(), bytes);
+}
+
+/// Like [`read_up_to`], but remembers what a pipe has given. Each point reads its files, and so does the copy for a result folder.
+pub(super) fn read_data(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
+    static PIPES: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
+    if !path.exists() || path.is_file() {
+        return read_up_to(path, bytes_max);
+    }
+    let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some((_, bytes)) = pipes.iter().find(|(pipe, _)| pipe == path) {
+        return Ok(bytes.clone());
+    }
+    let bytes = read_up_to(path, bytes_max)?;
+    pipes.push((path.to_path_buf(), bytes.clone()));
+    Ok(bytes)
 }
 
 /// The first bytes of a gzip file.

@@ -7,27 +7,25 @@ use super::inputs::{self, note_changes_since_shrinking, with_inputs};
 use super::playground;
 use super::repetition::{self, warn};
 use super::reproduction::{Reproduction, latency_step};
+use super::seed_tally::{SeedRange, SeedRun, SeedTally, take_history};
+use super::stored_result::ResultWriter;
 use super::verdicts::{unjudged_comparisons, write_junit};
 use quorate_run::schedule::write_out_for_file;
 
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
-use crate::files::result_folder::NewResult;
 use crate::files::write_file;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{ScenarioInput, programs};
 use crate::resources::executor::stop_if;
 use crate::resources::parallel::stream_jobs_until;
 use crate::resources::spill;
-use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
-use quorate_check::history::write;
+use crate::terminal::{CliError, Status, labelled_command, print, print_json, print_to_stderr, report_style};
 use quorate_lab_core::guide::Guide;
 use quorate_run::describe::plan_to_toml;
-use quorate_run::measure::row::RunRow;
-use quorate_run::run::diagnosis::DiagnosisTally;
 use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
 use quorate_run::run::{
-    MarkTally, Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
+    Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
 };
 use quorate_scenario::expect::checks::has_hung;
 use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
@@ -43,7 +41,7 @@ const COMMAND_LINES: usize = 2;
 
 /// The file and the overrides are those of `scenario`, not of `flags`.
 pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Result<Status, CliError> {
-    let plan = scenario.load()?;
+    let (plan, texts) = scenario.load_with_texts()?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
     if flags.debug {
         let protocol = plan.protocol.0;
@@ -62,7 +60,7 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
         // An invalid scenario must not leave an empty folder behind.
         check_with_protocol(&plan).map_err(|failure| scenario.run_error(first_seed, &failure))?;
     }
-    let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
+    let out = flags.out.as_deref().map(|out| ResultWriter::begin(scenario, texts, &plan, out)).transpose()?;
     let status = match flags.seeds {
         None => run_one(scenario, flags, &plan, first_seed, out, None),
         Some(budget) if flags.guided => run_guided(scenario, flags, &plan, budget),
@@ -80,7 +78,7 @@ pub(crate) fn run_one(
     flags: &RunFlags,
     plan: &Plan,
     seed: u64,
-    out: Option<NewResult>,
+    out: Option<ResultWriter>,
     guide: Option<&Guide<'_>>,
 ) -> Result<Status, CliError> {
     let plan = &*plan.for_seed(seed);
@@ -99,7 +97,7 @@ pub(crate) fn run_one(
         write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
     }
     if let Some(out) = out {
-        out.finish_one(&programs::stored_report(plan, &document, flags.out.as_deref()), history.as_deref())?;
+        out.finish_one(plan, flags, &document, history.as_deref())?;
     }
     if let Some(path) = &flags.record {
         write_schedule(scenario, plan, &report, path)?;
@@ -125,12 +123,12 @@ pub(crate) fn run_one(
     Ok(status)
 }
 
-/// Formats the JSON report. `doubt` says that the user's code does not repeat.
-fn document_with_doubt(mut report: Value, doubt: Option<&str>) -> String {
+/// Completes the JSON report. `doubt` says that the user's code does not repeat.
+fn document_with_doubt(mut report: Value, doubt: Option<&str>) -> Value {
     if let Some(doubt) = doubt {
         report["does_not_repeat"] = doubt.into();
     }
-    json_text(&with_commit(report))
+    with_commit(report)
 }
 
 /// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
@@ -163,7 +161,7 @@ fn run_many(
     plan: &Plan,
     first_seed: u64,
     seed_count: u32,
-    out: Option<NewResult>,
+    out: Option<ResultWriter>,
 ) -> Result<Status, CliError> {
     if first_seed.checked_add(u64::from(seed_count) - 1).is_none() {
         return Err(CliError::Input(format!(
@@ -174,47 +172,39 @@ fn run_many(
     unjudged_comparisons(plan).for_each(|(_, note)| print_to_stderr(&format!("note: {note}\n")));
     let finding = Finding::of(scenario);
     let may_stop_early = flags.fail_fast || plan.protocol.has_outside_code;
+    let seeds = SeedRange { first: first_seed, count: seed_count.into() };
     let run = |index: u64| {
-        let seed = first_seed + index;
-        let plan = &*plan.for_seed(seed);
-        let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
-        let mut history = take_history(&mut report).filter(|_| out.is_some());
+        let mut is_finding = false;
+        let mut run = SeedRun::of(plan, seeds, index, |plan, seed| {
+            let report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
+            is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
+            Ok(report)
+        })?;
+        run.history = run.history.filter(|_| out.is_some());
         // Threads may run past the first failure or hang, and those seeds must leave no file.
         if let Some(out) = out.as_ref().filter(|_| !may_stop_early) {
-            history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
+            run.history.take().iter().try_for_each(|history| out.files.add_history(run.row.seed, history))?;
         }
-        let reached = report.outcome.observations.marks().to_vec();
-        let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
-        let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values.clone());
-        Ok((report.row(), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
+        Ok((run, is_finding))
     };
-    let mut results = spill::accumulator(plan);
-    let mut marks = MarkTally::default();
-    let mut diagnoses = DiagnosisTally::default();
+    let mut tally = SeedTally::new(plan);
     let mut is_found = false;
-    let mut all_drawn = Vec::new();
     let mut stopping = quorate_run::run::StoppingTest::new(plan, seed_count.into(), true);
-    let add_run =
-        |(result, history, reached, diagnosed, is_finding, drawn): (RunRow, Option<String>, Vec<_>, _, bool, Option<Vec<_>>)| {
-            all_drawn.extend(drawn);
-            is_found |= is_finding;
-            diagnoses.add(diagnosed);
-            marks.add_run(&reached);
-            if let Some(out) = &out {
-                history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
-                out.add_run(&result.to_json(plan))?;
-            }
-            if flags.fail_fast {
-                stopping.add_run(&result);
-            }
-            let is_last = flags.fail_fast && stopping.has_failed_for_good(&result);
-            results.add_run(&result).map_err(spill::error)?;
-            Ok(stop_if(is_last))
-        };
-    stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, |(row, ..)| is_fatal_hang(plan, row), add_run)?;
-    let mut summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
-    (summary.marks, summary.diagnoses) = (marks, diagnoses);
-    summary.drawn = all_drawn;
+    let add_run = |(run, is_finding): (SeedRun, bool)| {
+        is_found |= is_finding;
+        if let Some(out) = &out {
+            run.history.iter().try_for_each(|history| out.files.add_history(run.row.seed, history))?;
+            out.files.add_run(&run.row.to_json(plan))?;
+        }
+        if flags.fail_fast {
+            stopping.add_run(&run.row);
+        }
+        let is_last = flags.fail_fast && stopping.has_failed_for_good(&run.row);
+        tally.add(run)?;
+        Ok(stop_if(is_last))
+    };
+    stream_jobs_until(flags.threads, seeds.count, "seeds", run, |(run, _)| is_fatal_hang(plan, &run.row), add_run)?;
+    let (summary, results) = tally.summarise()?;
     let has_hang = has_any_run_hung(&summary);
     if summary.seeds < u64::from(seed_count) {
         let cause = if flags.fail_fast { "--fail-fast stopped" } else { "a hang stopped the runs" };
@@ -229,7 +219,7 @@ fn run_many(
     };
     let document = document_with_doubt(summary.to_json(), doubt.as_deref());
     if let Some(out) = out {
-        out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
+        out.finish_many(plan, flags, &document)?;
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, scenario, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
@@ -253,12 +243,12 @@ fn run_many(
 fn print_report<'d>(
     flags: &RunFlags,
     plan: &Plan,
-    document: impl FnOnce() -> &'d str,
+    document: impl FnOnce() -> &'d Value,
     text: impl FnOnce() -> String,
     verdict: VerdictStatus,
 ) -> Result<Status, CliError> {
     match flags.format {
-        TableFormat::Json => print(document())?,
+        TableFormat::Json => print_json(document())?,
         _ => print(&(text() + &planted_hint(plan, verdict)))?,
     }
     Ok(verdict.into())
@@ -299,17 +289,6 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
     let example = planted::example(plan.protocol.name, plan.variant)
         .filter(|_| verdict == VerdictStatus::Held && plan.protocol.family != "own");
     example.map_or_else(String::new, |example| format!("\nA run that exposes {}:\n{}", plan.variant, example.command()))
-}
-
-/// Formats the history of client operations, if there were any.
-fn take_history(report: &mut RunReport<'_>) -> Option<String> {
-    // The operations of a program's own workload fit no model of histories.
-    if let Some(entries) = report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.protocol.options_define_test) {
-        let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
-        report.evidence = serde_json::Value::Null;
-        return Some(lines).filter(|lines| !lines.is_empty());
-    }
-    report.history.as_ref().filter(|history| !history.operations.is_empty()).map(write::text)
 }
 
 /// Runs a seed. With `--twice`, runs it again and fails if the two results differ.

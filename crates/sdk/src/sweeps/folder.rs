@@ -3,7 +3,9 @@
 
 use super::part::{self, Part, PartError};
 use super::scenario_copy;
+use crate::files::sources::{self, Copies, Flaw, INPUTS_FOLDER, SOURCES_FIELD, Sources, first_name, is_free, read_regular};
 use crate::files::{Overwrite, beginning, create_folder, foreign_file, refuse_foreign, write_atomically};
+use crate::loading::originals::Originals;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::CompactSort;
 use quorate_lab_core::compare::stored::StoredComparisons;
@@ -13,9 +15,9 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The manifest, which describes the sweep.
-const MANIFEST_FILE: &str = "sweep.json";
+pub(crate) const MANIFEST_FILE: &str = "sweep.json";
 /// The field of the manifest that has the comparisons between cases.
-const COMPARISONS_FIELD: &str = "comparisons";
+pub(crate) const COMPARISONS_FIELD: &str = "comparisons";
 pub(super) const VERDICTS_FILE: &str = "verdicts.csv";
 /// The summaries of a complete sweep, each with words that every version writes into it.
 const SUMMARIES: [(&str, &str); 3] =
@@ -59,8 +61,13 @@ impl Folder {
         })
     }
 
-    fn manifest_document(&self) -> Option<serde_json::Value> {
+    pub(crate) fn manifest_document(&self) -> Option<serde_json::Value> {
         serde_json::from_str(&beginning(&self.manifest_path(), u64::MAX)?).ok()
+    }
+
+    /// `None` if there is no manifest, or an earlier version wrote it.
+    pub(super) fn sources(&self) -> Result<Option<Sources>, CliError> {
+        self.manifest_document().map_or(Ok(None), |document| Sources::of_document(&document, &self.manifest_path()))
     }
 
     /// The checksum of the scenario's text, if the manifest has one.
@@ -88,25 +95,82 @@ impl Folder {
         Some(format!("{}{commit}", stored["quorate"].as_str()?))
     }
 
-    /// Creates the folder and writes the manifest and the text of the scenario, unless the folder already holds the same sweep.
+    /// Creates the folder and writes the manifest, unless the folder already holds the same sweep. Then stores copies of the
+    /// `originals`, which replace those of an earlier command.
     /// `manifest` is that of `sweep`, or of the same runs as another build began them.
     ///
     /// # Errors
     /// If the folder contains another sweep, if the sweep would replace or adopt a file that quorate did not write, or if the folder
     /// cannot be written.
-    pub(crate) fn claim(&self, sweep: &Sweep, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
+    pub(crate) fn claim(&self, sweep: &Sweep, manifest: &Manifest, originals: Option<&Originals<'_>>) -> Result<(), CliError> {
         create_folder(&self.path)?;
-        match self.manifest()? {
-            Some(existing) => self.check_same_sweep(manifest, &existing)?,
-            None => self.start_sweep(sweep, scenario)?,
+        if self.manifest()?.is_none() {
+            match self.start_sweep(sweep, originals) {
+                Ok(copies) => return copies.map_or(Ok(()), |copies| copies.write(&self.path, None)),
+                Err(error) if self.manifest()?.is_none() => return Err(error),
+                // Another shard has started the sweep meanwhile. It writes the manifest before any other file.
+                Err(_) => {}
+            }
         }
+        let existing =
+            self.manifest()?.ok_or_else(|| CliError::io("read", &self.manifest_path(), &ErrorKind::NotFound.into()))?;
+        self.check_same_sweep(manifest, &existing)?;
         self.refuse_foreign_summaries()?;
-        let has_copy = scenario_copy::exists(&self.path);
-        let is_original = |text: &&str| self.scenario_checksum().is_none_or(|stored| stored == scenario_copy::checksum(text));
-        match scenario.filter(|_| !has_copy).filter(is_original) {
-            Some(text) => self.write_text(scenario_copy::file_name(text), text).map(drop),
-            None => Ok(()),
+        originals.map_or(Ok(()), |originals| self.renew_copies(&sweep.manifest, originals))
+    }
+
+    /// Makes the copies under the names of the `earlier` ones, or else under names that are free.
+    fn copy(&self, originals: &Originals<'_>, earlier: Option<&Sources>) -> Result<Copies, CliError> {
+        let free_name = || first_name(INPUTS_FOLDER, "", |name| is_free(&self.path.join(name)));
+        let inputs = earlier.and_then(Sources::inputs_folder).map_or_else(free_name, String::from);
+        let (mut copies, _) = originals.copy(&self.path, &inputs)?;
+        copies.name_scenario(|name, text| {
+            let path = self.path.join(name);
+            // The user may edit the original, so it cannot serve as its own copy.
+            let is_original = || path.canonicalize().ok() == originals.file.canonicalize().ok();
+            let is_equal_copy = || read_regular(&path).is_some_and(|present| present == text.as_bytes()) && !is_original();
+            earlier.is_some_and(|earlier| earlier.scenario.name == name) || is_free(&path) || earlier.is_none() && is_equal_copy()
+        });
+        Ok(copies)
+    }
+
+    /// Follows edits that leave the rows as they are, such as those of a figure. `manifest` must have the stored hash.
+    fn renew_copies(&self, manifest: &Manifest, originals: &Originals<'_>) -> Result<(), CliError> {
+        let earlier = self.sources()?;
+        let mut copies = self.copy(originals, earlier.as_ref())?;
+        if let Some(earlier) = &earlier {
+            self.refuse_changed_code(earlier, &copies)?;
+            // Shards may find other builds of an interpreter. Resuming compares their runs.
+            copies.sources.installed.clone_from(&earlier.installed);
         }
+        copies.write(&self.path, earlier.as_ref())?;
+        let stored = self.manifest_document().unwrap_or_default();
+        let (mut document, own) = (stored.clone(), manifest.to_json());
+        // The text gives the rows only together with its own flags.
+        ["set", "vary"].into_iter().for_each(|field| document[field] = own[field].clone());
+        document[SOURCES_FIELD] = copies.sources.to_json();
+        if document != stored {
+            document["file"] = own["file"].clone();
+            document[scenario_copy::CHECKSUM_FIELD] =
+                scenario_copy::checksum(&String::from_utf8_lossy(&originals.texts.bytes)).into();
+            self.write_text(MANIFEST_FILE, &crate::terminal::json_text(&document))?;
+        }
+        earlier.iter().for_each(|earlier| earlier.remove_unless_in(&copies.sources, &self.path));
+        Ok(())
+    }
+
+    /// The hash of a sweep covers its data and the modules that a class has imported, but no other file of a class or a program.
+    fn refuse_changed_code(&self, earlier: &Sources, copies: &Copies) -> Result<(), CliError> {
+        let changed_class = copies.files().find_map(|(copy, content)| {
+            let stored = earlier.code.iter().find(|stored| stored.name == copy.name)?;
+            (stored.flaw_of(content) == Some(Flaw::Changed))
+                .then(|| format!("the code of the class has changed, in {}", copy.name))
+        });
+        let changed_program = copies.sources.programs.iter().find_map(|file| {
+            let stored = earlier.programs.iter().find(|stored| stored.name == file.name)?;
+            (stored != file).then(|| format!("the program has changed, in {}", file.name))
+        });
+        changed_class.or(changed_program).map_or(Ok(()), |change| Err(self.another_sweep(&[change])))
     }
 
     /// Fails if a summary would replace a file that quorate did not write.
@@ -117,37 +181,36 @@ impl Folder {
     /// Fails if a folder without a manifest has a file that the sweep would replace or take for its own.
     fn refuse_foreign_files(&self, manifest: &Manifest, scenario: Option<&str>) -> Result<(), CliError> {
         self.refuse_foreign_summaries()?;
-        for name in scenario_copy::FILES {
-            refuse_foreign(&self.path.join(name), u64::MAX, |text| Some(text) == scenario)?;
-        }
         // The user may have deleted a damaged manifest. Then an intact part shows that the folder belongs to this sweep.
         let parts: Vec<u64> = self.file_names()?.iter().filter_map(|name| part_number(name)).collect();
         let is_own = |part: &u64| self.read_part(manifest, *part).is_ok_and(|part| !matches!(part, Err(PartError::Damaged)));
         match parts.first() {
             Some(first) if !parts.iter().any(is_own) => Err(foreign_file(&self.part_path(*first))),
-            _ => Ok(()),
+            Some(_) => Ok(()),
+            None => {
+                let refuse = |name: &&str| refuse_foreign(&self.path.join(name), u64::MAX, |text| Some(text) == scenario);
+                scenario_copy::FILES.iter().try_for_each(refuse)
+            }
         }
     }
 
-    fn start_sweep(&self, sweep: &Sweep, scenario: Option<&str>) -> Result<(), CliError> {
+    /// Writes the manifest, and returns the copies that it lists.
+    fn start_sweep(&self, sweep: &Sweep, originals: Option<&Originals<'_>>) -> Result<Option<Copies>, CliError> {
         let manifest = &sweep.manifest;
-        self.refuse_foreign_files(manifest, scenario)?;
+        let text = originals.map(|originals| String::from_utf8_lossy(&originals.texts.bytes));
+        self.refuse_foreign_files(manifest, text.as_deref())?;
         let mut document = crate::built_in::version::with_commit(manifest.to_json());
-        if let Some(text) = scenario {
-            document[scenario_copy::CHECKSUM_FIELD] = scenario_copy::checksum(text).into();
+        let copies = originals.map(|originals| self.copy(originals, None)).transpose()?;
+        if let Some((text, copies)) = text.zip(copies.as_ref()) {
+            document[scenario_copy::CHECKSUM_FIELD] = scenario_copy::checksum(&text).into();
+            document[SOURCES_FIELD] = copies.sources.to_json();
         }
         if let Some(comparisons) = StoredComparisons::to_json(sweep) {
             document[COMPARISONS_FIELD] = comparisons;
         }
         let text = crate::terminal::json_text(&document);
-        match write_atomically(&self.manifest_path(), text.as_bytes(), Overwrite::Never) {
-            // Another shard created the manifest concurrently.
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => match self.manifest()? {
-                Some(existing) => self.check_same_sweep(manifest, &existing),
-                None => Err(CliError::io("write", &self.manifest_path(), &error)),
-            },
-            result => result.map_err(|error| CliError::io("write", &self.manifest_path(), &error)),
-        }
+        let written = write_atomically(&self.manifest_path(), text.as_bytes(), Overwrite::Never);
+        written.map(|()| copies).map_err(|error| CliError::io("write", &self.manifest_path(), &error))
     }
 
     /// Fails if the folder contains a different sweep.
@@ -210,6 +273,7 @@ pub(crate) fn owns(file: &Path) -> bool {
     let is_fixed_name =
         name == MANIFEST_FILE || scenario_copy::FILES.contains(&&*name) || SUMMARIES.iter().any(|(own, _)| name == *own);
     (is_fixed_name || part_number(&name).is_some()) && file.with_file_name(MANIFEST_FILE).exists()
+        || sources::is_copy(file, MANIFEST_FILE, |_| true)
 }
 
 fn part_number(name: &str) -> Option<u64> {
@@ -219,6 +283,6 @@ fn part_number(name: &str) -> Option<u64> {
 
 const RERUN_HINT: &str = "delete it and run the same sweep again; complete parts are kept";
 
-fn part_name(part: u64) -> String {
+pub(crate) fn part_name(part: u64) -> String {
     format!("part-{part:05}.parquet")
 }

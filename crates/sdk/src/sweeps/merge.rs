@@ -45,14 +45,8 @@ pub(crate) fn merge_folder(loader: &Loader, path: &Path) -> Result<Merged, CliEr
 pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {
     results.folder.refuse_foreign_summaries()?;
     let merged = summarise_points(results)?;
-    let Merged { results: results @ Results { manifest, folder, .. }, digest, points, verdicts, failures, .. } = &merged;
-    let csv = folder.write_text("summary.csv", &to_csv(manifest, points, verdicts))?;
-    let markdown = to_markdown(manifest, points, verdicts, &digest.to_string());
-    let markdown = folder.write_text("summary.md", &(markdown + &failures::to_markdown(results, failures)))?;
-    let mut summary_paths = vec![csv, markdown];
-    if !verdicts.is_empty() {
-        summary_paths.push(folder.write_text(VERDICTS_FILE, &verdicts_to_csv(manifest, verdicts))?);
-    }
+    let folder = &merged.results.folder;
+    let summary_paths = merged.summaries().iter().map(|(name, text)| folder.write_text(name, text)).collect::<Result<_, _>>()?;
     crate::files::remove_leftovers(&folder.path);
     Ok(Merged { summary_paths, ..merged })
 }
@@ -165,6 +159,15 @@ fn finish_summary(results: &Results, summariser: &mut PointSummariser, point: u6
 }
 
 impl Merged {
+    /// The name and the text of each summary file.
+    pub(crate) fn summaries(&self) -> Vec<(&'static str, String)> {
+        let Merged { results: results @ Results { manifest, .. }, digest, points, verdicts, failures, .. } = self;
+        let markdown = to_markdown(manifest, points, verdicts, &digest.to_string()) + &failures::to_markdown(results, failures);
+        let mut summaries = vec![("summary.csv", to_csv(manifest, points, verdicts)), ("summary.md", markdown)];
+        summaries.extend((!verdicts.is_empty()).then(|| (VERDICTS_FILE, verdicts_to_csv(manifest, verdicts))));
+        summaries
+    }
+
     /// The worst verdict on a point. Without the expectations, the rows can show a failure, but not that all of them held.
     pub(crate) fn verdict(&self) -> VerdictStatus {
         let of_rows = if self.total(|point| point.failed) > 0 { VerdictStatus::Failed } else { VerdictStatus::Undecided };

@@ -39,8 +39,9 @@ use quorate_scenario::scenario::{idle_options, risky_options, unused_settings};
 use quorate_scenario::text::cases::CASE;
 use quorate_scenario::text::short_keys::stands_for;
 use quorate_scenario::text::{Origin, Override};
-use read::Results;
+use read::{Fresh, Results};
 use request::SweepRequest;
+use scenario_copy::originals_of_sweep;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -83,7 +84,7 @@ pub(crate) fn run_until_halt(
     let sweep = if out.is_some() { Arc::new(Arc::unwrap_or_clone(sweep).with_sized_parts()) } else { sweep };
     let (path, manifest) = (out.unwrap_or(temporary.path()), &sweep.manifest);
     let folder = Folder::new(path);
-    folder.claim(&sweep, manifest, Some(&String::from_utf8_lossy(&request.texts.bytes)))?;
+    folder.claim(&sweep, manifest, out.map(|_| originals_of_sweep(loader, request, &sweep)).as_ref())?;
     let (parts, progress) = (Vec::from_iter(0..manifest.partitioning.parts()), progress_bar(manifest.rows(), "runs"));
     let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress, halts);
     progress.finish_and_clear();
@@ -91,7 +92,8 @@ pub(crate) fn run_until_halt(
         return Ok(Err(halt));
     }
     let results = Results::open(loader, path)?;
-    Ok(Ok(Results { fresh: Some((sweep, Arc::new(temporary))), ..results }))
+    let text = String::from_utf8_lossy(&request.texts.bytes).into_owned();
+    Ok(Ok(Results { fresh: Some(Arc::new(Fresh { sweep, text, _folder: temporary })), ..results }))
 }
 
 /// For a row that produced no report, the error has a command that replays the row.

@@ -9,6 +9,7 @@ use super::part_rows::PartRows;
 use super::{resume_command, scenario_copy};
 use crate::built_in::version::series;
 use crate::loading::Loader;
+use crate::loading::stored_scenario::StoredScenario;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
@@ -33,11 +34,21 @@ const BLOCK_ROWS_MAX: u64 = 4_096;
 pub(crate) struct Results {
     pub(crate) manifest: Manifest,
     pub(crate) loader: Loader,
-    pub(super) folder: Folder,
+    pub(crate) folder: Folder,
     /// `None` if the sweep has no cases, or an earlier release began it.
     pub(super) comparisons: Option<Arc<StoredComparisons>>,
-    /// If this command has just run the sweep: its plans, and the folder that holds it unless the user has named one.
-    pub(super) fresh: Option<(Arc<Sweep>, Arc<TemporaryFolder>)>,
+    /// `None` if an earlier release began the sweep, or it lasts only as long as this command.
+    pub(crate) scenario: Option<Arc<StoredScenario>>,
+    pub(super) fresh: Option<Arc<Fresh>>,
+}
+
+/// A sweep that this command has just run.
+pub(super) struct Fresh {
+    pub(super) sweep: Arc<Sweep>,
+    /// The text of its scenario.
+    pub(super) text: String,
+    /// Holds the sweep, unless the user has named a folder.
+    pub(super) _folder: TemporaryFolder,
 }
 
 impl Results {
@@ -59,17 +70,24 @@ impl Results {
     }
 
     /// Like [`Results::open`], but parts may be missing.
-    pub(super) fn open_unchecked(loader: &Loader, path: &Path) -> Result<Results, CliError> {
+    pub(crate) fn open_unchecked(loader: &Loader, path: &Path) -> Result<Results, CliError> {
         let folder = Folder::new(path);
         if !path.is_dir() {
             let error = std::fs::read_dir(path).err().map_or("it is not a folder".to_string(), |error| error.to_string());
             return Err(CliError::System(format!("cannot read the folder {}: {error}", path.to_text())));
         }
-        let Some(manifest) = folder.manifest()? else {
+        let Some(mut manifest) = folder.manifest()? else {
             return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.to_text())));
         };
         let comparisons = folder.comparisons(&manifest).map(Arc::new);
-        Ok(Results { manifest, loader: loader.clone(), folder, comparisons, fresh: None })
+        let scenario = folder.sources()?.map(|sources| Arc::new(StoredScenario::new(path, sources, &manifest.quorate)));
+        // Printed commands name the copy once the original is gone or has changed.
+        if let Some(copy) =
+            scenario.as_ref().filter(|copy| !scenario_copy::has_original(&folder, &manifest) && copy.text().is_ok())
+        {
+            manifest.file = copy.path().to_text();
+        }
+        Ok(Results { manifest, loader: loader.clone(), folder, comparisons, scenario, fresh: None })
     }
 
     /// Fails if a part is missing, or if the folder contains a Parquet file that is not a part.
@@ -103,20 +121,32 @@ impl Results {
 
     /// `None` unless this command has just run the sweep.
     pub(crate) fn fresh_sweep(&self) -> Option<&Sweep> {
-        self.fresh.as_ref().map(|(sweep, _)| &**sweep)
+        self.fresh.as_ref().map(|fresh| &*fresh.sweep)
     }
 
     /// The scenario at a point, if it can still be read.
     pub(crate) fn plan(&self, point: u64) -> Option<Plan> {
         match &self.fresh {
-            Some((sweep, _)) => sweep.plans().get(point as usize).cloned(),
-            None => scenario_copy::plan(&self.loader, &self.folder.path, &self.manifest, point),
+            Some(fresh) => fresh.sweep.plans().get(point as usize).cloned(),
+            None => self.load_plan(point).ok(),
         }
+    }
+
+    /// Loads the scenario at a point from the copies in the folder, or says why it cannot.
+    pub(crate) fn load_plan(&self, point: u64) -> Result<Plan, CliError> {
+        scenario_copy::plan(&self.loader, &self.folder, self.scenario.as_deref(), &self.manifest, point)
     }
 
     /// The text that ran, if it can still be read.
     pub(crate) fn scenario_text(&self) -> Option<String> {
-        scenario_copy::text(&self.folder.path, &self.manifest)
+        match &self.fresh {
+            Some(fresh) => Some(fresh.text.clone()),
+            None => self
+                .scenario
+                .as_ref()
+                .and_then(|copy| copy.text().ok())
+                .or_else(|| scenario_copy::text(&self.folder, &self.manifest)),
+        }
     }
 
     pub(super) fn design(&self) -> Option<Design> {

@@ -30,7 +30,18 @@ pub(crate) fn key_of(argument: &str) -> &str {
 impl SweepRequest {
     /// A flag for a key replaces the values that the file has for it.
     pub(crate) fn read(file: &Path, set: &[String], vary: &[String], columns: &[String]) -> Result<SweepRequest, CliError> {
-        let (overrides, texts) = (overrides(set)?, SourceTexts::read(file)?);
+        SweepRequest::of_texts(file, SourceTexts::read(file)?, set, vary, columns)
+    }
+
+    /// Like [`SweepRequest::read`], for a file that has been read.
+    pub(crate) fn of_texts(
+        file: &Path,
+        texts: SourceTexts,
+        set: &[String],
+        vary: &[String],
+        columns: &[String],
+    ) -> Result<SweepRequest, CliError> {
+        let overrides = overrides(set)?;
         let design =
             Design::of(&texts.source(), &overrides).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
         let is_free =

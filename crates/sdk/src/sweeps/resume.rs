@@ -9,6 +9,8 @@ use crate::built_in::library;
 use crate::built_in::version::series;
 use crate::loading::Loader;
 use crate::loading::programs::code_of;
+use crate::loading::resolved_paths::forget_places;
+use crate::loading::stored_scenario::StoredScenario;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab_core::corrections::{Change, Correction};
@@ -19,6 +21,12 @@ use std::path::Path;
 
 /// The most stored runs that are repeated. They are spread evenly over the stored rows.
 const REPEATED_RUNS_MAX: u64 = 16;
+
+/// The position of one of `count` samples among `total` runs. The samples include the first run and the last.
+pub(crate) fn evenly_spread(index: u64, count: u64, total: u64) -> u64 {
+    assert!(index < count && count <= total, "there is no sample {index} of {count} among {total} runs");
+    (u128::from(index) * u128::from(total - 1) / u128::from((count - 1).max(1))) as u64
+}
 
 /// A sweep of the same scenario, grid and seeds as the requested one, begun by another build.
 pub(crate) struct Earlier<'f> {
@@ -131,7 +139,7 @@ impl<'f> Earlier<'f> {
         // Only the last part is shorter than the others.
         let stored_rows: u64 = stored.iter().map(|rows| rows.end - rows.start).sum();
         let count = stored_rows.min(REPEATED_RUNS_MAX);
-        let positions = (0..count).map(|index| index * (stored_rows - 1) / (count - 1).max(1));
+        let positions = (0..count).map(|index| evenly_spread(index, count, stored_rows));
         let row = |position: u64| {
             stored[(position / partitioning.rows_per_part) as usize].start + position % partitioning.rows_per_part
         };
@@ -204,13 +212,15 @@ impl<'f> Earlier<'f> {
 fn plans_of_copy(loader: &Loader, folder: &Folder, stored: &Manifest, sweep: &Sweep) -> Option<Vec<Plan>> {
     // The stored path may no longer lead to the files that the scenario refers to.
     let stored = Manifest { file: sweep.manifest.file.clone(), ..stored.clone() };
-    (0..stored.points()).map(|point| scenario_copy::plan(loader, &folder.path, &stored, point)).collect()
+    let copy = folder.sources().ok()?.map(|sources| StoredScenario::new(&folder.path, sources, &stored.quorate));
+    (0..stored.points()).map(|point| scenario_copy::plan(loader, folder, copy.as_ref(), &stored, point).ok()).collect()
 }
 
-/// Whether the plans are equal apart from their seeds, their summaries and the `ignored` keys.
+/// Whether the plans are equal apart from their seeds, their summaries, the places of their files and the `ignored` keys.
 fn are_equal(copies: &[Plan], plans: &[Plan], ignored: &[&str]) -> bool {
     let content = |plan: &Plan| {
         let mut scenario = plan.to_json();
+        forget_places(&mut scenario);
         ["seed", "summary"].iter().chain(ignored).for_each(|key| scenario[*key] = serde_json::Value::Null);
         (scenario, plan.relative_bounds.clone())
     };

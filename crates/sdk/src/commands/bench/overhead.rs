@@ -55,8 +55,10 @@ pub(crate) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
         bare_cpu_seconds += without_output.cpu;
     }
     let bytes = sweeps::total_part_size_bytes(&sweep, folder.path());
-    let (mut digest, loader) =
-        (String::new(), Loader { registry: Registry::new(), permission: Permission::Missing, runs_seeds: true });
+    let (mut digest, loader) = (
+        String::new(),
+        Loader { registry: Registry::new(), permission: Permission::Missing, runs_seeds: true, stored_code: None },
+    );
     let merging = measure_time(|| {
         digest = merge::merge_folder(&loader, folder.path()).map_err(|error| error.text())?.digest.to_string();
         Ok(())

@@ -1,10 +1,14 @@
 //! The folder of `quorate run --out`. It holds a single result, and any files of the user. A new result is collected in files
 //! without names, so an interrupted command leaves nothing behind, and then replaces the earlier result at one instant.
 
+mod own_copies;
 mod switch;
 
+use super::hash::Hash;
+use super::sources::{self, Copies, INPUTS_FOLDER, first_name};
 use super::{beginning, copy_permissions, create_folder, foreign_file, refuse_foreign};
 use crate::terminal::{CliError, PathText, print_to_stderr};
+use own_copies::OwnCopies;
 use serde_json::Value;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, Write};
@@ -12,14 +16,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use switch::Switch;
 
-const REPORT_FILE: &str = "report.json";
+pub(crate) const REPORT_FILE: &str = "report.json";
 /// One line per seed of a multi-seed run.
-const RUNS_FILE: &str = "runs.jsonl";
+pub(crate) const RUNS_FILE: &str = "runs.jsonl";
 /// The history of a single run.
-const HISTORY_FILE: &str = "history.jsonl";
+pub(crate) const HISTORY_FILE: &str = "history.jsonl";
 /// One history per seed of a multi-seed run, such as 17.jsonl for seed 17.
-const HISTORIES_FOLDER: &str = "histories";
-/// Everything that a result may consist of. Every result has the last entry.
+pub(crate) const HISTORIES_FOLDER: &str = "histories";
+/// Everything that a result may consist of, besides the copies of its scenario and inputs. Every result has the last entry.
 const ENTRIES: [&str; 4] = [HISTORIES_FOLDER, HISTORY_FILE, RUNS_FILE, REPORT_FILE];
 
 /// A result that is being collected.
@@ -48,6 +52,23 @@ impl NewResult {
         Ok(NewResult { folder: folder.to_path_buf(), _lock: lock, run_lines, histories })
     }
 
+    /// The name for the folder of inputs, which replaces nothing of the user's.
+    pub(crate) fn name_inputs(&self) -> String {
+        let earlier = OwnCopies::of(&self.folder);
+        first_name(INPUTS_FOLDER, "", |name| earlier.may_replace(name))
+    }
+
+    /// Likewise for the copy of the scenario.
+    pub(crate) fn name_scenario(&self, copies: &mut Copies) {
+        let earlier = OwnCopies::of(&self.folder);
+        copies.name_scenario(|name, _| earlier.may_replace(name));
+    }
+
+    /// The hash of the lines of `runs.jsonl` so far.
+    pub(crate) fn hash_runs(&self) -> Result<Hash, CliError> {
+        read_back(&self.run_lines).and_then(Hash::of_stream).map_err(|error| CliError::io("write", &self.folder, &error))
+    }
+
     /// Adds a line to `runs.jsonl`.
     pub(crate) fn add_run(&self, line: &Value) -> Result<(), CliError> {
         self.append(&self.run_lines, &format!("{line}\n"))
@@ -64,13 +85,15 @@ impl NewResult {
     }
 
     /// Stores the result of a single run.
-    pub(crate) fn finish_one(&self, report: &str, history: Option<&str>) -> Result<(), CliError> {
-        self.finish(report, |new| history.map_or(Ok(()), |text| self.store(new, HISTORY_FILE, text.as_bytes())?.sync_all()))
+    pub(crate) fn finish_one(&self, report: &str, copies: &Copies, history: Option<&str>) -> Result<(), CliError> {
+        self.finish(report, copies, |new| {
+            history.map_or(Ok(()), |text| self.store(new, HISTORY_FILE, text.as_bytes())?.sync_all())
+        })
     }
 
     /// Stores the result of many seeds.
-    pub(crate) fn finish_many(&self, report: &str) -> Result<(), CliError> {
-        self.finish(report, |new| {
+    pub(crate) fn finish_many(&self, report: &str, copies: &Copies) -> Result<(), CliError> {
+        self.finish(report, copies, |new| {
             self.store(new, RUNS_FILE, read_back(&self.run_lines)?)?.sync_all()?;
             fs::create_dir_all(new.join(HISTORIES_FOLDER))?;
             self.store_histories(new)
@@ -78,19 +101,24 @@ impl NewResult {
     }
 
     /// `fill` writes the files other than the report into the folder that it gets.
-    fn finish(&self, report: &str, fill: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), CliError> {
+    fn finish(&self, report: &str, copies: &Copies, fill: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), CliError> {
         // The user may have added a file during the runs.
         refuse_foreign_files(&self.folder)?;
+        let further_entries = OwnCopies::of(&self.folder).entries_with(&copies.sources)?;
         if self.folder.join(REPORT_FILE).exists() {
             print_to_stderr(&format!("replacing the earlier result in {}\n", self.folder.to_text()));
         }
-        let replaced = Switch::of(&self.folder).replace(|new| {
+        let replaced = Switch::of(&self.folder).replace(&further_entries, |new| {
             // An existing folder of histories stays, because it may hold files of the user.
             if self.folder.join(HISTORIES_FOLDER).exists() {
                 fs::create_dir(new.join(HISTORIES_FOLDER))?;
                 copy_permissions(&self.folder.join(HISTORIES_FOLDER), &new.join(HISTORIES_FOLDER))?;
             }
             fill(new)?;
+            for (copy, content) in copies.files() {
+                fs::create_dir_all(new.join(&copy.name).parent().unwrap_or(new))?;
+                self.store(new, &copy.name, content)?.sync_all()?;
+            }
             self.store(new, REPORT_FILE, report.as_bytes())?.sync_all()
         });
         replaced.map_err(|error| CliError::io("write", &self.folder, &error))
@@ -138,7 +166,7 @@ fn read_back(buffer: &Mutex<BufWriter<File>>) -> io::Result<BufReader<File>> {
 pub(crate) fn owns(file: &Path, planned: Option<&Path>) -> bool {
     let entry = file.parent().filter(|folder| folder.ends_with(HISTORIES_FOLDER) && is_named_after_seed(file)).unwrap_or(file);
     let folder = entry.parent().filter(|_| ENTRIES.iter().any(|name| entry.ends_with(name)));
-    folder.is_some_and(|folder| Some(folder) == planned || has_report(folder))
+    folder.is_some_and(|folder| Some(folder) == planned || has_report(folder)) || sources::is_copy(file, REPORT_FILE, |_| true)
 }
 
 fn has_report(folder: &Path) -> bool {

@@ -12,11 +12,14 @@
 //! systems, the next command that writes to the folder completes or undoes an interrupted switch.
 
 use super::{ENTRIES, HISTORIES_FOLDER, REPORT_FILE, is_named_after_seed};
+use crate::files::sources::is_inside;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
 const PENDING: &str = ".quorate-pending";
+/// A file in [`PENDING`] that names the entries beyond [`ENTRIES`]. Those are the copies of the scenario, whose names vary.
+const FURTHER_ENTRIES: &str = "entries.json";
 
 pub(super) struct Switch<'f> {
     folder: &'f Path,
@@ -35,13 +38,28 @@ impl<'f> Switch<'f> {
         Switch { folder, pending, old, new, current, before_step: &|| Ok(()) }
     }
 
-    /// Replaces the result by the entries that `fill` writes into the folder that it gets.
-    pub(super) fn replace(&self, fill: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
-        let switched = fs::create_dir_all(&self.new).and_then(|()| fill(&self.new)).and_then(|()| match self.can_exchange() {
+    /// Replaces the result by the entries that `fill` writes into the folder that it gets. `further_entries` are those of either
+    /// result that are not among [`ENTRIES`].
+    pub(super) fn replace(&self, further_entries: &[String], fill: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
+        let switched = self.prepare(further_entries).and_then(|()| fill(&self.new)).and_then(|()| match self.can_exchange() {
             true => self.switch_by_links(),
             false => fs::create_dir(&self.old),
         });
         switched.and(self.settle())
+    }
+
+    fn prepare(&self, further_entries: &[String]) -> io::Result<()> {
+        fs::create_dir_all(&self.new)?;
+        let list = fs::File::create(self.pending.join(FURTHER_ENTRIES))?;
+        serde_json::to_writer(&list, further_entries)?;
+        list.sync_all()
+    }
+
+    /// The entries that this switch concerns. The report is the last.
+    fn entries(&self) -> Vec<String> {
+        let list = fs::read(self.pending.join(FURTHER_ENTRIES)).unwrap_or_default();
+        let further: Vec<String> = serde_json::from_slice(&list).unwrap_or_default();
+        further.into_iter().filter(|name| is_inside(name)).chain(ENTRIES.map(String::from)).collect()
     }
 
     /// Tries the system calls of steps 2 to 4.
@@ -54,7 +72,7 @@ impl<'f> Switch<'f> {
     fn switch_by_links(&self) -> io::Result<()> {
         symlink(Path::new("old"), &self.current)?;
         fs::create_dir(&self.old)?;
-        for name in ENTRIES {
+        for name in &self.entries() {
             (self.before_step)()?;
             if self.folder.join(name).exists() {
                 symlink(&link_text(name), &self.old.join(name))?;
@@ -89,7 +107,7 @@ impl<'f> Switch<'f> {
 
     /// Step 4.
     fn resolve_links(&self) -> io::Result<()> {
-        for name in ENTRIES {
+        for name in &self.entries() {
             let (link, entry) = (self.folder.join(name), self.current.join(name));
             if fs::read_link(&link).is_ok_and(|text| text == link_text(name)) {
                 (self.before_step)()?;
@@ -102,8 +120,8 @@ impl<'f> Switch<'f> {
     /// The report moves last in both directions, so its place shows how far an interrupted switch got.
     fn switch_by_renames(&self) -> io::Result<()> {
         let move_entries = |from: &Path, to: &Path| {
-            let mut names = ENTRIES.into_iter().filter(|name| from.join(name).exists());
-            names.try_for_each(|name| (self.before_step)().and_then(|()| fs::rename(from.join(name), to.join(name))))
+            let mut names = self.entries().into_iter().filter(|name| from.join(name).exists());
+            names.try_for_each(|name| (self.before_step)().and_then(|()| fs::rename(from.join(&name), to.join(&name))))
         };
         let has_old_histories = self.folder.join(HISTORIES_FOLDER).exists() && self.new.join(HISTORIES_FOLDER).exists();
         if self.folder.join(REPORT_FILE).exists() || has_old_histories {
@@ -158,8 +176,8 @@ mod tests {
     use super::*;
     use std::cell::Cell;
 
-    const ONE: &[&str] = &["history.jsonl", "report.json"];
-    const MANY: &[&str] = &["histories/1.jsonl", "report.json", "runs.jsonl"];
+    const ONE: &[&str] = &["history.jsonl", "report.json", "scenario.toml"];
+    const MANY: &[&str] = &["histories/1.jsonl", "report.json", "runs.jsonl", "scenario.toml"];
     const OTHER_SEEDS: &[&str] = &["histories/2.jsonl", "report.json", "runs.jsonl"];
     const USER_FILE: &str = "histories/notes.txt";
 
@@ -187,9 +205,14 @@ mod tests {
                 if steps_left.get() < 0 { Err(io::Error::other("killed")) } else { Ok(()) }
             };
             let switch = Switch { before_step: &before_step, ..Switch::of(folder) };
+            let further = ["scenario.toml".to_string()];
             let result = match by_links {
-                true => switch.replace(|staged| fill(staged, new, "new")),
-                false => fill(&switch.new, new, "new").and_then(|()| fs::create_dir(&switch.old)).and_then(|()| switch.settle()),
+                true => switch.replace(&further, |staged| fill(staged, new, "new")),
+                false => switch
+                    .prepare(&further)
+                    .and_then(|()| fill(&switch.new, new, "new"))
+                    .and_then(|()| fs::create_dir(&switch.old))
+                    .and_then(|()| switch.settle()),
             };
             let was_new = holds(folder, new, "new");
             assert!(!by_links || was_new || holds(folder, old, "old"), "{old:?} to {new:?}, killed after {steps} steps");

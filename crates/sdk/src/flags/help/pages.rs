@@ -154,11 +154,12 @@ pub(crate) const GROUPS: &[Group] = &[
             example("Certify a run of your own", "certify scenario.toml --out run.json"),
         ]).with_notes("The exit status is the verdict of the run; a run that fails gets a certificate too. More: \
             docs/certificates.md"),
-        page("verify", "Confirm a certificate by repeating its run", &[
+        page("verify", "Confirm a result folder or a certificate", &[
+            example("Repeat the runs of a sweep, and draw its figures again", "verify sweeps/push"),
             example("Verify a file that certify wrote", "verify booking.json"),
             example("Write a proof that one event belongs to the run", "verify booking.json --prove 12 --out proof.json"),
-        ]).with_notes("The exit status is 0 if the certificate is true, whatever the verdict of its run; 1 if it is false; and \
-            3 if another version wrote it and the replay differs. More: docs/certificates.md"),
+        ]).with_notes("The exit status is 0 if the folder or certificate is true, whatever the verdict of its runs; 1 if it is \
+            false; and 3 if another version wrote it and the runs differ. More: docs/result-folders.md and docs/certificates.md"),
     ] },
     Group { heading: "Set up and benchmark", pages: &[
         page("completions", "Print a shell completion script", &[

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::fmt;
+use std::io::{self, BufRead};
 
 const HASH_BYTES: usize = 32;
 
@@ -11,8 +12,23 @@ const HASH_BYTES: usize = 32;
 pub(crate) struct Hash(pub(crate) [u8; HASH_BYTES]);
 
 impl Hash {
+    pub(crate) fn of(bytes: &[u8]) -> Hash {
+        Hash(Sha256::digest(bytes).into())
+    }
+
+    /// Takes constant memory.
+    pub(crate) fn of_stream(mut stream: impl BufRead) -> io::Result<Hash> {
+        let mut hasher = Sha256::new();
+        while let bytes @ [_, ..] = stream.fill_buf()? {
+            hasher.update(bytes);
+            let length = bytes.len();
+            stream.consume(length);
+        }
+        Ok(Hash(hasher.finalize().into()))
+    }
+
     pub(crate) fn of_parts(parts: &[&[u8]]) -> Hash {
-        Hash(Sha256::digest(parts.concat()).into())
+        Hash::of(&parts.concat())
     }
 
     /// Hashes the value's JSON text, without white space.
