@@ -55,6 +55,7 @@ mod other_parameters;
 mod outages;
 mod outputs;
 mod paper;
+mod phase;
 mod pictures;
 mod playground;
 mod playground_server;

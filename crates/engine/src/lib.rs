@@ -48,7 +48,8 @@ pub use config::{
 pub use devices::{clock, disk};
 pub use drivers::erased;
 pub use measure::{
-    convergence, deliveries, events, headlines, leaders, ledger, monitoring, omissions, outcome, retries, timer_storm, waiting,
+    convergence, deliveries, events, headlines, leaders, ledger, monitoring, omissions, outcome, periods, retries, timer_storm,
+    waiting,
 };
 pub use protocol::{actions, actor, context, counters, finding, monitor, observations, stalls, state_summary, wait_causes};
 pub use record::{event_log, trace, waits};

@@ -6,7 +6,7 @@ use crate::scenario::{Problems, Scenario};
 use quorate_lab_core::figures::RunData;
 use quorate_run::report::text::{KeyMetric, Style, format_value};
 use quorate_run::run::diagnosis::DiagnosisTally;
-use quorate_run::run::{ReportDetail, RunSummary, Verify, run_seed_with_detail};
+use quorate_run::run::{PhaseProbe, ReportDetail, RunSummary, Verify, run_seed_with_detail};
 use quorate_scenario::expect::{RunResults, StoppingRule};
 use serde_json::{Value, json};
 
@@ -20,9 +20,11 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
     let (mut results, mut figure_data, mut operation_count) = (Vec::new(), Vec::new(), 0);
     let mut diagnoses = DiagnosisTally::default();
     for seed in first_seed..=last_seed {
-        let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let probe = PhaseProbe::new(plan, seed - first_seed, count);
+        let drawn = probe.plan_for(seed);
+        let report = run_seed_with_detail(&drawn, seed, Verify::IfExpected, ReportDetail::Metrics);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
-        let result = report.row();
+        let result = probe.row(&report);
         emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
         results.push(result);
         diagnoses.add(DiagnosisTally::of(&report));

@@ -117,6 +117,8 @@ pub struct Settings {
     pub scenario_id: Option<u64>,
     /// Whether the run only measures, so that no check needs to judge its history.
     pub only_measures: bool,
+    /// Whether the run finds its [periodic timers](crate::outcome::Outcome::periodic_timers). This does not change it.
+    pub finds_periods: bool,
 
     // The remaining settings follow from the protocol.
     /// What the protocol declares about its leader. It changes measures, but no run.

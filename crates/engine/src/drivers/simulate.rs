@@ -514,6 +514,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             fact_counts: fact_names.zip(world.fact_counts.iter().copied()).collect(),
             other_responders: std::mem::take(&mut world.operations.other_responders),
             last_timer: world.nodes.iter().flat_map(|node| node.timers.slots()).filter_map(TimerSlot::due_at).max(),
+            periodic_timers: world.periods.as_ref().map_or_else(Vec::new, |periods| periods.finish()),
             findings: Vec::new(),
             deliveries: world.deliveries.take(),
             digest,

@@ -9,6 +9,7 @@ pub mod ledger;
 pub mod monitoring;
 pub mod omissions;
 pub mod outcome;
+pub mod periods;
 pub mod retries;
 pub(crate) mod rivals;
 pub(crate) mod storm;

@@ -99,6 +99,8 @@ pub struct Outcome {
     pub first_leader: Option<(NodeId, Time)>,
     /// The latest deadline of the timers that running nodes had armed when the run ended.
     pub last_timer: Option<Time>,
+    /// Empty unless [`crate::setup::Settings::finds_periods`] is set.
+    pub periodic_timers: Vec<crate::measure::periods::PeriodicTimer>,
     pub(crate) other_responders: ChunkMap<OpId, NodeId>,
     /// Ordered by operation, and then by time.
     pub(crate) former_targets: Vec<FormerTarget>,

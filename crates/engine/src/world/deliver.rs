@@ -16,8 +16,10 @@ use crate::base::timers::{Slots, Timer, TimerEntry};
 use crate::base::wire::Wire;
 use crate::config::named_steps::StepAction;
 use crate::measure::ledger::Observer;
+use crate::measure::periods::Firing;
 use crate::protocol::actions::{CostEvent, Input};
 use crate::protocol::actor::{Actor, TimerRole};
+use crate::protocol::context::Effect;
 use crate::record::trace::MessageHeader;
 use crate::world::schedule::{Event, Schedule, TimedSchedule, chain_of_fast_message};
 
@@ -180,14 +182,37 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Runs a timer's handler. A timer starts a new chain, unless it is a continuation.
     #[inline(always)]
-    pub(crate) fn fire_timer(&mut self, id: NodeId, timer: u8) {
-        self.emit(WorldEvent::TimerFired(id, timer));
-        let timer = A::Timer::from_index(usize::from(timer));
+    pub(crate) fn fire_timer(&mut self, id: NodeId, index: u8) {
+        self.emit(WorldEvent::TimerFired(id, index));
+        let timer = A::Timer::from_index(usize::from(index));
         let chain = match A::timer_role(timer) {
             TimerRole::Continuation => self.continuation_chains.remove(&id).unwrap_or(Chain::EMPTY),
             TimerRole::Event | TimerRole::Silent => Chain::EMPTY,
         };
-        self.run_handler(id, chain, |actor, ctx| actor.timer(ctx, timer));
+        let (actor, mut ctx, _) = self.handler_parts(id);
+        actor.timer(&mut ctx, timer);
+        if self.periods.is_some() {
+            self.record_firing(id, index);
+        }
+        self.finish_handler(id, chain);
+    }
+
+    /// Call this between a timer's handler and its effects.
+    #[cold]
+    #[inline(never)]
+    fn record_firing(&mut self, id: NodeId, timer: u8) {
+        let is_send = |effect: &Effect<A>| matches!(effect, Effect::Send(..) | Effect::Broadcast(_) | Effect::Multicast(_));
+        let is_idle = |effect: &Effect<A>| matches!(effect, Effect::SetTimer(..) | Effect::CancelTimer(_) | Effect::Maintenance);
+        let firing = if self.effects.iter().any(is_send) {
+            Firing::Sending
+        } else if self.effects.iter().all(is_idle) {
+            Firing::Idle
+        } else {
+            Firing::Local
+        };
+        if let Some(periods) = &mut self.periods {
+            periods.add_firing(self.now, id, timer, firing);
+        }
     }
 
     /// Remembers the cause of the running handler for the node's continuation.

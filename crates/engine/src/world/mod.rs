@@ -67,6 +67,7 @@ use crate::measure::headlines::HeadlineMeter;
 use crate::measure::leaders::LeaderTracker;
 use crate::measure::ledger::{CLIENT_KINDS, Observer};
 use crate::measure::outcome::{DigestMismatch, FaultRecord, RunError};
+use crate::measure::periods::PeriodFinder;
 use crate::measure::retries::RetryTracker;
 use crate::measure::rivals::RivalLeaders;
 use crate::protocol::actor::Actor;
@@ -155,6 +156,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// Whether the run has a recorder, a sampler or a gatherer.
     has_optional_observers: bool,
     pub(crate) deliveries: Option<Box<crate::measure::deliveries::Deliveries>>,
+    pub(crate) periods: Option<Box<PeriodFinder>>,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.
@@ -358,6 +360,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             gatherer: None,
             headlines: None,
             has_optional_observers: false,
+            periods: None,
             deliveries,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
@@ -404,6 +407,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn start(&mut self) {
         self.has_optional_observers =
             self.recorder.is_enabled() || self.sampler.is_some() || self.gatherer.is_some() || self.deliveries.is_some();
+        if self.run.settings.finds_periods {
+            self.periods = Some(Box::new(PeriodFinder::new(self.run.faults.iter().map(|fault| fault.at).collect())));
+        }
         self.update_message_inspection();
         self.write_initial_disks();
         self.schedule_first_jumps();

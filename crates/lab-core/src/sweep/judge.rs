@@ -40,7 +40,9 @@ pub struct PointVerdict {
     pub only_measured: Vec<Finding>,
     /// The metrics whose summary does not tell what their runs have noted.
     pub(crate) qualified_metrics: ChunkSet<Arc<str>>,
-    /// Those of `qualified_metrics`, once the caller has measured them.
+    /// The metrics that the fixed time of a fault may bias.
+    pub(crate) shifted_metrics: ChunkSet<Arc<str>>,
+    /// Those of `qualified_metrics` and `shifted_metrics`, once the caller has measured them.
     pub(crate) distributions: Vec<Distribution>,
     lacks_notes: bool,
 }
@@ -67,6 +69,7 @@ pub struct PointJudge<'e> {
     cursor: RowCursor,
     not_applied: Vec<NotApplied>,
     qualified_metrics: ChunkSet<Arc<str>>,
+    shifted_metrics: ChunkSet<Arc<str>>,
     lacks_notes: bool,
     lacks_evidence: bool,
 }
@@ -87,8 +90,18 @@ impl<'e> PointJudge<'e> {
     ) -> PointJudge<'e> {
         let runs = RunSet::new(expectations, None, memory_bytes, Box::new(file));
         let cursor = RowCursor::new(manifest, point, |name| runs.needs(name));
-        let (not_applied, qualified_metrics, lacks_notes, lacks_evidence) = Default::default();
-        PointJudge { point, expectations, runs, cursor, not_applied, qualified_metrics, lacks_notes, lacks_evidence }
+        let (not_applied, qualified_metrics, shifted_metrics, lacks_notes, lacks_evidence) = Default::default();
+        PointJudge {
+            point,
+            expectations,
+            runs,
+            cursor,
+            not_applied,
+            qualified_metrics,
+            shifted_metrics,
+            lacks_notes,
+            lacks_evidence,
+        }
     }
 
     /// The indices of the columns that the expectations need.
@@ -113,7 +126,8 @@ impl<'e> PointJudge<'e> {
             self.not_applied.clone_from(&evidence.not_applied);
             // The evidence covers all blocks of a part.
             let notes = evidence.notes.shapes.iter().filter(|_| evidence.first_row == block.rows.first);
-            self.qualified_metrics.extend(notes.flat_map(RunNotes::noted_metrics).cloned());
+            self.qualified_metrics.extend(notes.clone().flat_map(RunNotes::noted_metrics).cloned());
+            self.shifted_metrics.extend(notes.flat_map(RunNotes::shifted_metrics).cloned());
         }
         self.cursor.visit(block, |run, has_checks| {
             if !has_checks {
@@ -154,6 +168,7 @@ impl<'e> PointJudge<'e> {
             not_applied: self.not_applied,
             only_measured: Vec::new(),
             qualified_metrics: self.qualified_metrics,
+            shifted_metrics: self.shifted_metrics,
             distributions: Vec::new(),
             lacks_notes: self.lacks_notes,
         })

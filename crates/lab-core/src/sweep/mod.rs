@@ -49,7 +49,8 @@ pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdi
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
 use quorate_run::measure::{RunNotes, RunRow};
-use quorate_run::run::{RunFailure, run_seed_row, simulate};
+use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{PhaseProbe, RunFailure, simulate};
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::plan::Plan;
 use shared_runs::SharedRuns;
@@ -205,7 +206,8 @@ impl Sweep {
         if let Some(run) = self.earlier_runs.get(point as usize).and_then(|runs| runs.get(seed_index as usize)) {
             return Ok(run.clone());
         }
-        self.shared_runs.get_or_run(point, seed_index, || run_seed_row(&self.plans[point as usize], seed))
+        let probe = PhaseProbe::new(&self.plans[point as usize], seed_index, self.manifest.seeds);
+        self.shared_runs.get_or_run(point, seed_index, || probe.run(seed, &WantedMetrics::All))
     }
 
     /// The runs behind some rows, which have all columns. `None` if the evidence is not theirs.

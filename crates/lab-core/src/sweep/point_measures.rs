@@ -28,9 +28,10 @@ pub struct PointEstimator {
 }
 
 impl PointMeasures {
-    /// The metrics that some run of the point has qualified. `None` if there are none.
+    /// The metrics that some run of the point has qualified, or that may be biased. `None` if there are none.
     pub fn qualified_in(manifest: &Manifest, verdict: &PointVerdict) -> Option<PointMeasures> {
-        let columns = manifest.columns.iter().filter(|column| verdict.qualified_metrics.contains(column.name.as_str()));
+        let is_named = |name: &str| verdict.qualified_metrics.contains(name) || verdict.shifted_metrics.contains(name);
+        let columns = manifest.columns.iter().filter(|column| is_named(&column.name));
         let metrics = columns.map(|column| MetricRef::stored(&column.name, column.unit));
         let measures: Vec<Measure> = metrics.map(|metric| Measure::of_metric(Statistic::Mean, &metric, None)).collect();
         (!measures.is_empty()).then_some(PointMeasures { point: verdict.point, measures, keys: Vec::new() })
@@ -81,7 +82,10 @@ impl PointEstimator {
     /// Completes the verdict of [`PointMeasures::qualified_in`].
     pub fn add_distributions_to(&self, verdict: &mut PointVerdict) -> io::Result<()> {
         verdict.distributions = self.runs.distributions()?;
-        verdict.distributions.retain(|distribution| !distribution.remark().is_empty());
+        verdict.distributions.retain(|distribution| {
+            let is_qualified = verdict.qualified_metrics.contains(distribution.name.as_str());
+            distribution.is_biased() || is_qualified && !distribution.remark().is_empty()
+        });
         Ok(())
     }
 }

@@ -40,7 +40,7 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVer
         start.push(point.first_failed_seed.map_or(String::new(), |seed| seed.to_string()));
         let mut end = Vec::from_iter(has_overload.then(|| point.overloaded(manifest).is_some().to_string()));
         end.extend(quantities.cells(point.point));
-        let caveats = verdicts.get(index).map(|verdict| verdict.caveats.short_lines().join("; "));
+        let caveats = verdicts.get(index).map(|verdict| verdict.caveats.short_lines());
         for (column, summary) in manifest.columns.iter().zip(&point.metrics) {
             let missing = (point.runs - summary.as_ref().map_or(0, |summary| summary.values)).to_string();
             let distribution = verdicts.get(index).and_then(|verdict| verdict.distribution_of(&column.name));
@@ -55,6 +55,8 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVer
                 Some(Distribution { ranks: [.., max], .. }) => max.csv_fields(),
                 None => ["", "0", ""].map(String::from),
             };
+            let bias = distribution.and_then(|distribution| distribution.mean.coverage.remark_on_phase());
+            let caveats = caveats.as_ref().map(|caveats| [bias.as_slice(), caveats].concat().join("; "));
             let cells = start.iter().map(String::as_str).chain([column.name.as_str(), unit_name(column.unit), &missing]);
             let cells = cells.chain(statistics.iter().chain(&end).map(String::as_str));
             text += &csv_line(cells.chain(caveats.iter().flat_map(|caveats| [unfinished.as_str(), &exceeds, caveats])));

@@ -10,7 +10,7 @@ use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_run::measure::{Measure, RunRow};
 use quorate_run::run::wanted::WantedMetrics;
-use quorate_run::run::{Overloaded, RunFailure, run_seed_row_with};
+use quorate_run::run::{Overloaded, PhaseProbe, RunFailure};
 use quorate_scenario::arithmetic::Quantity;
 use quorate_scenario::expect::Statistic;
 use quorate_scenario::expect::checks::SHARED;
@@ -266,7 +266,10 @@ impl TablePlan {
             return comparison.run(&scenario.plan, job);
         }
         let wanted = WantedMetrics::for_verdicts_and(&scenario.plan, &Vec::from_iter(scenario.metrics.iter().copied()));
-        let mut result = run_seed_row_with(&scenario.plan, job.seed, &wanted)?;
+        // A bug of the museum has only a verdict.
+        let seeds = if self.bugs.is_empty() { scenario.source.seeds.into() } else { 1 };
+        let probe = PhaseProbe::new(&scenario.plan, job.seed.wrapping_sub(scenario.plan.seed), seeds);
+        let mut result = probe.run(job.seed, &wanted)?;
         if !self.bugs.is_empty() {
             self.reduce_to_verdict(job, &mut result);
         }

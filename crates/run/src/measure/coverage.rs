@@ -1,6 +1,7 @@
 //! Counts what a statistic over many runs rests on, and what it leaves out.
 
 use super::caveats::runs_among;
+use super::phase::FixedFaults;
 use super::unanswered::{Unanswered, refused_percent};
 use quorate_engine::Nanos;
 use quorate_scenario::omissions::{LIMITS, Limit, Omission, SHARES, Share, note_on};
@@ -53,6 +54,8 @@ pub struct Coverage {
     pub unanswered: Option<Unanswered>,
     /// Only for a latency: the percentage of refusals among the answers, if it is large.
     pub(crate) refused: Option<f64>,
+    /// The faults whose fixed time biases the statistic, and the runs of the points at which it does.
+    pub(super) biased: Option<(FixedFaults, u64)>,
 }
 
 impl Coverage {
@@ -122,6 +125,9 @@ impl Coverage {
         self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
         self.add_waits(other.waits, other.oldest_wait);
         self.shares.iter_mut().zip(other.shares).for_each(|(share, more)| share.add(more));
+        if let Some((faults, runs)) = other.biased {
+            self.biased.get_or_insert((faults, 0)).1 += runs;
+        }
     }
 
     pub(crate) fn unfinished(&self) -> u64 {
@@ -169,7 +175,13 @@ impl Coverage {
         remarks.extend(self.unanswered.map(|unanswered| format!("the latency {unanswered}")));
         remarks
             .extend(self.refused.map(|percent| format!("the latency includes refusals, which are {percent} % of the answers")));
+        remarks.extend(self.remark_on_phase());
         remarks
+    }
+
+    /// The clause on faults whose fixed time biases the statistic.
+    pub fn remark_on_phase(&self) -> Option<String> {
+        self.biased.map(|(faults, runs)| self.scope_of(runs) + &faults.note())
     }
 
     /// The start of a remark that is about only so many of the runs.

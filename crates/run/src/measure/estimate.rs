@@ -254,6 +254,11 @@ impl Distribution {
         [&self.mean].into_iter().chain(&self.ranks)
     }
 
+    /// Whether the fixed time of a fault biases the mean.
+    pub fn is_biased(&self) -> bool {
+        self.mean.coverage.biased.is_some()
+    }
+
     /// What is amiss with the metric, in one line.
     pub fn remark(&self) -> String {
         let coverage = &self.mean.coverage;

@@ -7,6 +7,7 @@ mod coverage;
 pub mod estimate;
 mod missing_values;
 pub mod notes;
+pub(crate) mod phase;
 pub mod row;
 mod sample;
 pub mod stored;

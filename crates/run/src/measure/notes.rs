@@ -1,6 +1,7 @@
 //! The notes of a run: its caveats, and the readings and marks of single values.
 
 use super::caveats::{CaveatKind, Concern, RunCaveat};
+use super::phase::ShiftedRun;
 use super::untested::Untested;
 use quorate_engine::setup::StopCondition;
 use quorate_scenario::expect::Censoring;
@@ -14,6 +15,8 @@ use std::sync::Arc;
 /// Empty for a run in which nothing is amiss.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct RunNotes {
+    /// Only some of many runs are repeated with later faults.
+    pub shifted: Option<Box<ShiftedRun>>,
     /// At most one of each kind.
     pub caveats: Vec<RunCaveat>,
     /// These replace the listed values.
@@ -69,6 +72,11 @@ impl RunNotes {
         self.readings.iter().map(|(name, _)| name).chain(self.omissions.iter().map(|(name, _)| name))
     }
 
+    /// The metrics that later faults have changed.
+    pub fn shifted_metrics(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.shifted.iter().flat_map(|shifted| shifted.metrics())
+    }
+
     /// Moves the marks of each metric up to its first, which is their order in JSON.
     pub fn group_marks(&mut self) {
         for index in 1..self.omissions.len() {
@@ -102,7 +110,8 @@ impl RunNotes {
         kinds.map(CaveatKind::name).collect::<Vec<_>>().join(" ")
     }
 
-    /// Adds the fields `caveats`, `qualifiers` and `value_caveats` to the object of a run, and `censored` and `untested` if it has any.
+    /// Adds the fields `caveats`, `qualifiers` and `value_caveats` to the object of a run, and `censored`, `untested` and
+    /// `later_faults` if it has any.
     pub fn add_to_json(&self, run: &mut Value) {
         if self.are_unknown {
             return;
@@ -122,6 +131,9 @@ impl RunNotes {
         }
         if !self.untested.is_empty() {
             run["untested"] = self.untested.iter().map(Untested::to_json).collect();
+        }
+        if let Some(shifted) = &self.shifted {
+            run["later_faults"] = shifted.to_json();
         }
     }
 
@@ -156,6 +168,9 @@ impl RunNotes {
         }
         for stored in run["untested"].as_array().into_iter().flatten() {
             notes.untested.push(Untested::from_json(stored)?);
+        }
+        if let Some(stored) = run.get("later_faults") {
+            notes.shifted = Some(Box::new(ShiftedRun::from_json(stored)?));
         }
         Some(notes)
     }

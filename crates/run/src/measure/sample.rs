@@ -3,6 +3,7 @@
 use super::columns::{Column, ColumnStore, MetricColumn};
 use super::coverage::Coverage;
 use super::estimate::{Distribution, Estimate, Statistics};
+use super::phase::Repetitions;
 use super::{Caveats, Measure, RunRow, Unanswered};
 use quorate_scenario::expect::{Aggregate, Estimator, EventCounts, Rigour, RunResults, Statistic, Term};
 use quorate_scenario::reading::Reading;
@@ -16,6 +17,7 @@ pub(crate) struct Shared<'s> {
     pub(crate) store: &'s ColumnStore,
     pub(crate) latencies: Option<&'s Column<Latencies>>,
     pub(crate) caveats: &'s Caveats,
+    pub(crate) repetitions: &'s Repetitions,
 }
 
 pub struct Sample {
@@ -107,19 +109,19 @@ impl Sample {
     pub(crate) fn estimate(&self, shared: Shared<'_>) -> Estimate {
         let (statistics, coverage) = (self.unified(shared), self.coverage());
         let values = self.numbers.iter(shared.store).chain(self.bounds.iter(shared.store)).flatten();
-        let mut estimate = self.measure.to_estimate(statistics, coverage, shared.caveats);
+        let mut estimate = self.measure.to_estimate(self.measure.statistic(), statistics, coverage, shared);
         self.measure.raise_bound(&mut estimate, self.measure.statistic(), values);
         estimate
     }
 
     /// Like [`Sample::estimate`], if the caller has computed the statistic.
     pub(crate) fn with_statistics(&self, statistics: Statistics, shared: Shared<'_>) -> Estimate {
-        self.measure.to_estimate(statistics, self.coverage(), shared.caveats)
+        self.measure.to_estimate(self.measure.statistic(), statistics, self.coverage(), shared)
     }
 
     pub(crate) fn distribution(&self, shared: Shared<'_>) -> Distribution {
         let [numbers, bounds] = [&self.numbers, &self.bounds].map(|column| column.iter(shared.store).flatten());
-        self.measure.distribution(numbers, bounds, self.coverage(), shared.caveats)
+        self.measure.distribution(numbers, bounds, self.coverage(), shared)
     }
 
     fn unified(&self, shared: Shared<'_>) -> Statistics {
@@ -200,11 +202,13 @@ impl Measure {
         Statistics { interval: statistics.interval.filter(|_| statistics.value != Some(f64::INFINITY)), ..statistics }
     }
 
-    pub(crate) fn to_estimate(&self, statistics: Statistics, coverage: Coverage, caveats: &Caveats) -> Estimate {
+    fn to_estimate(&self, statistic: Statistic, statistics: Statistics, mut coverage: Coverage, shared: Shared<'_>) -> Estimate {
+        let faults = statistics.value.and_then(|value| shared.repetitions.bias(self, statistic, value));
+        coverage.biased = faults.map(|faults| (faults, coverage.runs));
         Estimate {
             statistics,
             coverage,
-            caveats: caveats.concerning(self.concern()),
+            caveats: shared.caveats.concerning(self.concern()),
             is_ranked: coverage.never == 0 || self.statistic().is_rank() && !matches!(self.aggregate, Aggregate::Pooled(..)),
             unit: self.unit,
             period: self.period_suffix(),
@@ -226,11 +230,11 @@ impl Measure {
         numbers: I,
         bounds: I,
         coverage: Coverage,
-        caveats: &Caveats,
+        shared: Shared<'_>,
     ) -> Distribution {
         let estimate = |statistic: Statistic| {
             let statistics = self.rank(statistic, numbers.clone(), &coverage);
-            let mut estimate = self.to_estimate(statistics, coverage, caveats);
+            let mut estimate = self.to_estimate(statistic, statistics, coverage, shared);
             estimate.is_ranked = coverage.never == 0 || statistic.is_rank();
             self.raise_bound(&mut estimate, statistic, numbers.clone().chain(bounds.clone()));
             estimate

@@ -31,6 +31,7 @@ pub mod notes;
 mod omissions;
 pub(crate) mod overload;
 pub(crate) mod parts;
+pub(crate) mod phase;
 pub mod plan_runs;
 mod ranking;
 mod repairs;
@@ -64,6 +65,7 @@ pub use multi_run::{OperationLatencies, RunSummary};
 pub use multi_run::{combined_digest, digest_of_runs};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
+pub use phase::PhaseProbe;
 pub use plan_runs::PlanRuns;
 use quorate_check::Verdict;
 use quorate_check::history::History;
@@ -150,11 +152,15 @@ pub fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
 }
 
 pub fn run_seed_row_with(plan: &Plan, seed: u64, wanted: &WantedMetrics) -> Result<RunRow, RunFailure> {
-    let plan = &*plan.for_seed(seed);
+    run_for_row(&plan.for_seed(seed), seed, wanted).map(|run| run.row())
+}
+
+/// `plan` must have drawn the values of this seed.
+fn run_for_row<'p>(plan: &'p Plan, seed: u64, wanted: &WantedMetrics) -> Result<RunReport<'p>, RunFailure> {
     let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, wanted, |job| launcher::launch(plan, job))?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
-    Ok(run.row())
+    Ok(run)
 }
 
 /// Runs one seed and keeps the level of detail selected by `detail`.
@@ -232,7 +238,7 @@ fn measure_run<'p>(
     let events = event_measures::EventMeasures::of(plan);
     events.ask(&mut setup);
     if plan.checksum_of_class().is_some() {
-        setup.settings.scenario_id = Some(id_of_scenario(plan));
+        setup.settings.scenario_id.get_or_insert_with(|| id_of_scenario(plan));
     }
     if plan.only_measures {
         setup.settings.only_measures = true;

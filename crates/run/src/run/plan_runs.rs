@@ -145,13 +145,19 @@ impl<'p> PlanRuns<'p> {
         let is_plain = |name: &str| {
             self.plan.slices.iter().all(|slice| *slice.name != *name || !slice.is_derived() && slice.check().is_none())
         };
+        let (shared, unnoted) = (self.runs.shared(), (Coverage::default(), MetricColumn::new()));
         let distribution = |(name, unit, column): &(&str, Unit, MetricColumn)| {
-            let &(mut coverage, ref bounds) = self.qualified.get(*name).filter(|_| is_plain(name))?;
+            let noted = self.qualified.get(*name);
+            if noted.is_none() && !shared.repetitions.affect(name) || !is_plain(name) {
+                return None;
+            }
+            let &(mut coverage, ref bounds) = noted.unwrap_or(&unnoted);
             let [numbers, bounds] = [column, bounds].map(|column| column.iter(&self.runs.store).flatten());
             coverage.runs = self.runs.count;
             coverage.undefined = coverage.runs - coverage.never - numbers.clone().count() as u64;
             let measure = Measure::of_metric(Statistic::Mean, &MetricRef::stored(name, *unit), None);
-            Some(measure.distribution(numbers, bounds, coverage, &self.runs.caveats))
+            let distribution = measure.distribution(numbers, bounds, coverage, shared);
+            (noted.is_some() || distribution.is_biased()).then_some(distribution)
         };
         self.metrics.iter().filter_map(distribution).collect()
     }

@@ -5,6 +5,7 @@ use super::check_tally::CheckTallies;
 use super::judgement::{Finding, Judgement};
 use super::{CheckSummary, OperationLatencies};
 use crate::measure::columns::{Column, ColumnStore, MetricColumn, SpillFile};
+use crate::measure::phase::Repetitions;
 use crate::measure::untested::UntestedTally;
 use crate::measure::{
     CaveatKind, Caveats, Concern, Distribution, Estimate, Measure, MissingRule, RuledValues, RunRow, Sample, Shared, Statistics,
@@ -26,7 +27,8 @@ pub struct RunSet<'e> {
     samples: Vec<Tracked>,
     checks: CheckTallies,
     untested: UntestedTally,
-    pub(crate) caveats: Caveats,
+    caveats: Caveats,
+    repetitions: Repetitions,
     pub(crate) store: ColumnStore,
     /// `None` unless the latencies are pooled.
     latencies: Option<Column<Latencies>>,
@@ -81,6 +83,7 @@ impl<'e> RunSet<'e> {
             checks: CheckTallies::default(),
             untested: UntestedTally::default(),
             caveats: Caveats::default(),
+            repetitions: Repetitions::default(),
             store: ColumnStore::new(memory_bytes, file),
             latencies: expectations.iter().any(|expectation| expectation.claim.pools_latencies()).then(Column::new),
             first_seed: 0,
@@ -131,6 +134,7 @@ impl<'e> RunSet<'e> {
         self.count += 1;
         self.checks.add_run(run);
         self.caveats.add_run(run.seed, &run.notes.caveats);
+        self.repetitions.add_run(run);
         self.untested.add_run(&run.notes.untested);
         for (judged, expectation) in self.tallies.iter_mut().zip(self.expectations) {
             judged.tally.add_run(run);
@@ -148,8 +152,8 @@ impl<'e> RunSet<'e> {
         self.latencies.iter_mut().try_for_each(|column| column.push(run.latencies.clone(), &mut self.store))
     }
 
-    fn shared(&self) -> Shared<'_> {
-        Shared { store: &self.store, latencies: self.latencies.as_ref(), caveats: &self.caveats }
+    pub(super) fn shared(&self) -> Shared<'_> {
+        Shared { store: &self.store, latencies: self.latencies.as_ref(), caveats: &self.caveats, repetitions: &self.repetitions }
     }
 
     /// The value of the measure with this index.

@@ -1,6 +1,6 @@
-//! Planned faults whose time each seed draws.
+//! Planned faults whose time each seed draws, and those whose time is fixed.
 
-use super::Plan;
+use super::{FaultEntry, Plan};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::time::{Nanos, Time};
 
@@ -51,5 +51,40 @@ impl Plan {
         }
         timeline.compact_sort_by_key(|(fault, origin)| (fault.at, *origin));
         self.timeline = timeline.into_iter().map(|(fault, _)| fault).collect();
+    }
+
+    /// When each entry of `faults` starts that has the same time in all seeds. One at time 0 is a part of the initial state.
+    pub fn fixed_fault_times(&self) -> impl Iterator<Item = Time> {
+        let fixed = self.faults.iter().enumerate().filter(|(index, entry)| self.has_fixed_time(*index, entry));
+        fixed.map(|(_, entry)| entry.at).filter(|at| *at > Time::ZERO)
+    }
+
+    fn has_fixed_time(&self, index: usize, entry: &FaultEntry) -> bool {
+        entry.trigger.is_none() && self.fault_range_width(index).is_none()
+    }
+
+    /// The scenario of this seed, in which the faults with a fixed time start and end later. Whatever happens at time 0 stays.
+    ///
+    /// A fault may then lie beyond the end of the run, or pass one that is drawn. The engine allows both, but the parser does not.
+    pub fn with_later_faults(&self, seed: u64, delay: Nanos) -> Plan {
+        assert!(self.draws.is_none(), "the key `draw` parses its scenario again");
+        let mut plan = self.clone();
+        for (index, fault) in plan.timeline.iter_mut().enumerate() {
+            let origin = self.fault_ranges.as_ref().map(|ranges| ranges.origins[index]);
+            let is_drawn = origin.is_some_and(|origin| self.fault_range_width(origin.entry_index).is_some());
+            if !is_drawn && fault.trigger.is_none() && fault.at > Time::ZERO {
+                fault.at += delay;
+            }
+        }
+        for (_, entry) in plan.faults.iter_mut().enumerate().filter(|(index, entry)| self.has_fixed_time(*index, entry)) {
+            if entry.at > Time::ZERO {
+                entry.at += delay;
+            } else {
+                entry.duration = entry.duration.map(|duration| duration + delay);
+            }
+        }
+        let mut plan = if plan.differs_by_seed() { plan.for_seed(seed).into_owned() } else { plan };
+        plan.timeline.compact_sort_by_key(|fault| fault.at);
+        plan
     }
 }

@@ -33,7 +33,7 @@ pub fn standard_error(values: &[f64]) -> Option<f64> {
 }
 
 /// Returns Student's t interval for the mean of `count` values. `count` must be at least 2.
-pub(super) fn student_interval(mean: f64, standard_error: f64, count: f64, level: f64) -> Interval {
+pub fn student_interval(mean: f64, standard_error: f64, count: f64, level: f64) -> Interval {
     let half_width = t_quantile(1.0 - level, count - 1.0) * standard_error;
     // An infinite value in the sample makes the standard error infinite or NaN.
     if half_width.is_finite() { Interval { low: mean - half_width, high: mean + half_width } } else { Interval::UNBOUNDED }

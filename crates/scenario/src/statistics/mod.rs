@@ -20,6 +20,7 @@ pub use exponent::fit_exponent;
 pub use interval::quantile_ranks;
 pub use interval::{
     Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, standard_deviation, standard_error,
+    student_interval,
 };
 pub(crate) use interval::{interval_between, sequential_quantile_ranks};
 pub use method::MeanMethod;

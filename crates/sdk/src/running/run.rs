@@ -27,7 +27,8 @@ use quorate_run::measure::row::RunRow;
 use quorate_run::run::diagnosis::DiagnosisTally;
 use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
 use quorate_run::run::{
-    MarkTally, Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
+    MarkTally, Overloaded, PhaseProbe, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail,
+    simulate,
 };
 use quorate_scenario::expect::checks::has_hung;
 use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
@@ -176,7 +177,8 @@ fn run_many(
     let may_stop_early = flags.fail_fast || plan.protocol.has_outside_code;
     let run = |index: u64| {
         let seed = first_seed + index;
-        let plan = &*plan.for_seed(seed);
+        let probe = PhaseProbe::new(plan, index, seed_count.into());
+        let plan = &*probe.plan_for(seed);
         let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
         let mut history = take_history(&mut report).filter(|_| out.is_some());
         // Threads may run past the first failure or hang, and those seeds must leave no file.
@@ -186,7 +188,7 @@ fn run_many(
         let reached = report.outcome.observations.marks().to_vec();
         let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
         let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values.clone());
-        Ok((report.row(), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
+        Ok((probe.row(&report), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();

@@ -9,8 +9,8 @@ use quorate_lab_core::search::runner::Runner;
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::hangs::is_fatal_hang;
 use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{PhaseProbe, run_seed_row};
 use quorate_run::run::{PlanRuns, RunSummary};
-use quorate_run::run::{run_seed_row, run_seed_row_with};
 use quorate_scenario::expect::StoppingRule;
 
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify, run_seed_with_detail};
@@ -57,6 +57,8 @@ pub(crate) fn run_seeds<'p>(
     // Results are added in seed order, so the stopping point does not depend on the number of threads.
     let mut stopping = StoppingTest::new(plan, first_budget, matches!(seeds, Seeds::All(_)));
     let mut runs = spill::accumulator(plan).with_metrics(wanted);
+    let has_statistic = plan.expectations.iter().any(|expectation| expectation.claim.is_over_seeds());
+    let shows_statistics = has_statistic || matches!(wanted, WantedMetrics::All);
     let mut done = 0;
     loop {
         let budget = stopping.budget();
@@ -67,7 +69,8 @@ pub(crate) fn run_seeds<'p>(
         }
         let run = |index: u64| {
             let seed = plan.seed + done + index;
-            run_seed_row_with(plan, seed, wanted).map_err(|failure| run_error(seed, &failure))
+            let probe = PhaseProbe::new(plan, done + index, if shows_statistics { budget } else { 1 });
+            probe.run(seed, wanted).map_err(|failure| run_error(seed, &failure))
         };
         let add_run = |run: RunRow| {
             stopping.add_run(&run);
