@@ -47,10 +47,14 @@ pub fn starter(template: &Template<'_>, examples: &[&[u8]]) -> Result<String, Er
     // An example without operations still shows what its protocol does, but a bare partition shows nothing.
     let is_bare = |plan: &Plan, base: &Base| !base.is_example && plan.workload.is_empty();
     candidates.compact_sort_by_key(|(plan, base)| (is_too_long(base), is_bare(plan, base), names_own_events(plan)));
-    let passing = candidates.iter().find_map(|(plan, base)| Some((*base, try_out(plan, base)?)));
+    let try_drawn = |base: Base| try_out(&load(template, &base)?, &base).map(|bounds| (base, bounds));
+    let passing = candidates.iter().find_map(|(plan, base)| {
+        let bounds = try_out(plan, base)?;
+        Some(base.with_drawn_fault(template).and_then(try_drawn).unwrap_or(((*base).clone(), bounds)))
+    });
     let Some((base, bounds)) = passing else { return template_from(template, examples) };
-    let mut texts = (0..=OPTIONS_MAX).rev().map(|option_count| render(template, base, option_count, &bounds));
-    Ok(texts.find(|text| text.lines().count() <= LINES_MAX).unwrap_or_else(|| render(template, base, 0, &bounds)))
+    let mut texts = (0..=OPTIONS_MAX).rev().map(|option_count| render(template, &base, option_count, &bounds));
+    Ok(texts.find(|text| text.lines().count() <= LINES_MAX).unwrap_or_else(|| render(template, &base, 0, &bounds)))
 }
 
 /// `None` if the base has an error, or is an example with a warning.

@@ -4,18 +4,21 @@
 
 use super::defaults::default_note;
 use super::option_takes;
+use crate::run::phase::fixed_faults;
 use crate::run::{Verify, run_seed};
+use quorate_engine::time::{Nanos, format_duration};
 use quorate_figure::wrap;
 use quorate_harness::options::{Field, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_harness::run::CONVERGES;
-use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::plan::SCENARIO_SCHEMA;
 use quorate_scenario::resolved::layout::{format_pair, format_scenario, format_tables, format_text};
 use quorate_scenario::scenario::{parse_with, warnings};
 use quorate_scenario::text::{Errors, Files, Source, scenario_as_written};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::fmt::Write as _;
 
 /// The inputs for generating a scenario.
@@ -32,6 +35,8 @@ pub struct Template<'a> {
 pub(super) const SEEDS_TRIED: u64 = 20;
 /// A starter should run at once.
 pub(super) const EVENTS_MAX: u64 = 100_000;
+/// The metrics that time the reaction to a crash.
+const REACTIONS: [&str; 2] = [FAILOVER_LEADER, "detection.time"];
 
 /// Generates the text of the scenario. Checks that hold in the trial runs become expectations; the others are commented out.
 /// The base is the first of `examples` that is suitable. These are the protocol's scenarios, the simplest first.
@@ -41,7 +46,8 @@ pub(super) const EVENTS_MAX: u64 = 100_000;
 pub fn template_from(template: &Template<'_>, examples: &[&[u8]]) -> Result<String, Errors> {
     let checks: Vec<&str> = template.protocol.checks.iter().map(|check| check.name).collect();
     let mut last_errors = None;
-    for base in Base::candidates(template.protocol, examples) {
+    let bases = Base::candidates(template.protocol, examples).into_iter();
+    for base in bases.flat_map(|base| base.with_drawn_fault(template).into_iter().chain([base])) {
         let text = render(template, &base, &checks, &[]);
         let source = Source { name: "the new scenario".to_string(), bytes: text.as_bytes() };
         match parse_with(template.registry, &source, &[], &Files::default()) {
@@ -59,6 +65,7 @@ pub fn template_from(template: &Template<'_>, examples: &[&[u8]]) -> Result<Stri
 }
 
 /// The parts of a starter that differ between protocols.
+#[derive(Clone)]
 pub(super) struct Base {
     /// The top-level keys after `name`, as TOML.
     pub(super) head: String,
@@ -66,6 +73,8 @@ pub(super) struct Base {
     pub(super) options: Map<String, Value>,
     /// The sections between the protocol and the expectations, as TOML.
     pub(super) world: String,
+    /// What `world` was made from. Empty unless this is an example.
+    sections: Map<String, Value>,
     pub(super) is_example: bool,
     /// Whether the nodes have regions or roles.
     has_places: bool,
@@ -93,16 +102,16 @@ impl Base {
              [[faults]]\nat = {{ uniform = [\"4s\", \"5s\"] }}\nfor = \"3s\"\ncrash = {node}\n\n\
              [[workload.clients]]\ncount = 5\nat = \"1s\"\nuntil = \"10s\"\nrate = \"20/s\"\ntimeout = \"1s\"\nmix = {{ updates = 1 }}\nkeys = 100\n"
         );
-        Base { head: head.to_string(), options: Map::new(), world, is_example: false, has_places: false }
+        Base { head: head.to_string(), options: Map::new(), world, sections: Map::new(), is_example: false, has_places: false }
     }
 
     fn partition(workload: &str) -> Base {
         let head =
             "summary = \"A partition cuts off two of five replicas for ten seconds.\"\nseed = 1\nduration = \"30s\"\nnodes = 5\n";
         let world = "[network]\nlatency = { lognormal = { median = \"5ms\", p99 = \"40ms\" } }\nloss = 0.01\n\n\
-                     [[faults]]\nat = \"5s\"\nfor = \"10s\"\npartition = { groups = [\"0..3\", \"3..5\"] }\n";
+                     [[faults]]\nat = { uniform = [\"4s\", \"5s\"] }\nfor = \"10s\"\npartition = { groups = [\"0..3\", \"3..5\"] }\n";
         let world = if workload.is_empty() { world.to_string() } else { format!("{world}\n{workload}") };
-        Base { head: head.to_string(), options: Map::new(), world, is_example: false, has_places: false }
+        Base { head: head.to_string(), options: Map::new(), world, sections: Map::new(), is_example: false, has_places: false }
     }
 
     /// Leaves out the expectations, which state the example's own numbers. Returns `None` for a swarm or a planted mistake.
@@ -117,11 +126,44 @@ impl Base {
         scenario.retain(|key, _| !["schema", "name", "teaches", "measures", "expect", "explore", "ci"].contains(&key.as_str()));
         let has_places = scenario.contains_key("regions") || scenario.contains_key("roles");
         let is_section = |value: &Value| value.is_object() || value.get(0).is_some_and(Value::is_object);
-        let (world, keys): (Map<_, _>, Map<_, _>) = scenario.into_iter().partition(|(_, value)| is_section(value));
+        let (sections, keys): (Map<_, _>, Map<_, _>) = scenario.into_iter().partition(|(_, value)| is_section(value));
         let mut head = String::new();
         write_comment(&mut head, "", &summary.unwrap_or_default());
-        Some(Base { head: head + &format_scenario(&keys), options, world: format_scenario(&world), is_example: true, has_places })
+        Some(Base {
+            head: head + &format_scenario(&keys),
+            options,
+            world: format_scenario(&sections),
+            sections,
+            is_example: true,
+            has_places,
+        })
     }
+
+    /// An example shows one run, but a starter is run with many seeds. If it times the reaction to its only fault, this draws the
+    /// time of that fault over one period of the timers.
+    pub(super) fn with_drawn_fault(&self, template: &Template<'_>) -> Option<Base> {
+        let mut sections = self.sections.clone();
+        let [Value::Object(fault)] = &mut sections.get_mut("faults")?.as_array_mut()?[..] else { return None };
+        let range = range_for_reaction(self.parse(template)?)?;
+        fault.insert("at".to_string(), json!({ "uniform": range.map(format_duration) }));
+        let drawn = Base { world: format_scenario(&sections), sections, ..self.clone() };
+        drawn.parse(template).map(|_| drawn)
+    }
+
+    fn parse(&self, template: &Template<'_>) -> Option<Plan> {
+        let text = render(template, self, &[], &[]);
+        let source = Source { name: "the new scenario".to_string(), bytes: text.as_bytes() };
+        parse_with(template.registry, &source, &[], &Files::default()).ok()
+    }
+}
+
+/// The times between which to draw the fault. `None` unless a run has a periodic timer, and one of [`REACTIONS`].
+fn range_for_reaction(mut plan: Plan) -> Option<[Nanos; 2]> {
+    plan.settings.finds_periods = true;
+    let run = run_seed(&plan, plan.seed, Verify::IfExpected).ok()?;
+    let is_timed = REACTIONS.iter().any(|metric| run.metric(metric).is_some());
+    let (faults, _) = fixed_faults(&plan, &run.outcome).filter(|_| is_timed)?;
+    Some(faults.range())
 }
 
 /// Whether the runs are small, and the protocol's own checks hold in them.
