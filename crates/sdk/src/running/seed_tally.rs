@@ -5,7 +5,7 @@ use crate::terminal::CliError;
 use quorate_check::history::write;
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::diagnosis::DiagnosisTally;
-use quorate_run::run::{MarkTally, PlanRuns, RunReport, RunSummary};
+use quorate_run::run::{MarkTally, PhaseProbe, PlanRuns, RunReport, RunSummary};
 use quorate_scenario::expect::StoppingRule;
 use quorate_scenario::plan::{DrawnValue, Plan};
 
@@ -35,11 +35,12 @@ impl SeedRun {
     ) -> Result<SeedRun, CliError> {
         assert!(index < seeds.count, "there is no seed {index} among {}", seeds.count);
         let seed = seeds.first + index;
-        let plan = &*plan.for_seed(seed);
+        let probe = PhaseProbe::new(plan, index, seeds.count);
+        let plan = &*probe.plan_for(seed);
         let mut report = simulate(plan, seed)?;
         let history = take_history(&mut report);
         Ok(SeedRun {
-            row: report.row(),
+            row: probe.row(&report),
             history,
             marks: report.outcome.observations.marks().to_vec(),
             diagnoses: DiagnosisTally::of(&report),
