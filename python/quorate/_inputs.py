@@ -7,6 +7,7 @@ import os
 import sys
 from collections.abc import Iterator
 from importlib.machinery import PathFinder
+from pathlib import PurePath
 from typing import Any
 
 from ._files import Files
@@ -20,7 +21,9 @@ def describe_inputs(name: str, invariants_file: str | None, namespaces: list[dic
         return None
     file, class_name = split_name(name)
     modules = modules_of(namespaces)
-    read = files.read_paths - files.written_paths - modules.keys()
+    variables = {os.path.abspath(str(namespace.get("__file__"))): namespace for namespace in namespaces}
+    read = files.read_paths.union(*(files_read_by(path, variables.get(path, {})) for path in modules))
+    read -= files.written_paths | modules.keys()
     return {
         "folder": os.getcwd(),
         "class_file": os.path.abspath(file),
@@ -72,6 +75,23 @@ def find_modules(name: str) -> Iterator[tuple[str, str]]:
         if spec.origin and os.path.isfile(spec.origin):
             yield os.path.abspath(spec.origin), ".".join(parts[:count])
         folders = list(spec.submodule_search_locations or ())
+
+
+def files_read_by(path: str, variables: dict[str, Any]) -> Iterator[str]:
+    """The paths that a module's calls may open for reading, as far as a literal or a global variable spells them."""
+    calls = (node for node in ast.walk(tree_of(path)) if isinstance(node, ast.Call)) if path.endswith(".py") else ()
+    for part in (part for call in calls if (read := path_read_by(call)) for part in ast.walk(read)):
+        value = variables.get(part.id) if isinstance(part, ast.Name) else getattr(part, "value", None)
+        if isinstance(value, str | PurePath):
+            yield from (os.path.abspath(os.path.join(folder, value)) for folder in ("", os.path.dirname(path)))
+
+
+def path_read_by(call: ast.Call) -> ast.expr | None:
+    if isinstance(call.func, ast.Attribute) and call.func.attr in ("read_text", "read_bytes"):
+        return call.func.value
+    modes = [*call.args[1:2], *(keyword.value for keyword in call.keywords if keyword.arg == "mode")]
+    is_reading = all(isinstance(mode, ast.Constant) and mode.value in ("r", "rb", "rt") for mode in modes)
+    return call.args[0] if isinstance(call.func, ast.Name) and call.func.id == "open" and call.args and is_reading else None
 
 
 def import_path(path: str, module: str) -> str:

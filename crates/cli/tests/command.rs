@@ -257,7 +257,11 @@ fn output_does_not_depend_on_the_number_of_threads() {
     let run_with_threads = |threads: &str| {
         let output = folder.run(&["run", &file, "--seeds", &count, "--threads", threads, "--format", "json", "--out", threads]);
         check(&output, 0, &[]);
-        assert_eq!(output.stdout, folder.read(&format!("{threads}/report.json")));
+        let mut stored: serde_json::Value = folder.read(&format!("{threads}/report.json")).parse().unwrap();
+        for field in ["flags", "sources", "runs_sha256"] {
+            stored.as_object_mut().unwrap().shift_remove(field).expect("a stored report says how to repeat it");
+        }
+        assert_eq!(output.json(), stored);
         (output.stdout, folder.read(&format!("{threads}/runs.jsonl")))
     };
     let single_threaded = run_with_threads("1");

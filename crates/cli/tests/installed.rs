@@ -37,12 +37,15 @@ fn a_new_result_replaces_the_previous_one_and_keeps_other_files() {
         assert_eq!(output.status, 0, "{}", output.stderr);
         (file_names(&out).join(" "), output.stderr)
     };
-    assert_eq!(run_into_folder(&["--seeds", "3"]), ("histories notes.txt report.json runs.jsonl".to_string(), String::new()));
+    assert_eq!(
+        run_into_folder(&["--seeds", "3"]),
+        ("histories notes.txt report.json runs.jsonl scenario.toml".to_string(), String::new())
+    );
     let (names, messages) = run_into_folder(&["--seed", "9", "--seeds", "2"]);
-    assert_eq!(names, "histories notes.txt report.json runs.jsonl");
+    assert_eq!(names, "histories notes.txt report.json runs.jsonl scenario.toml");
     assert_eq!(messages, "replacing the earlier result in out\n");
     assert_eq!(fs::read_dir(out.join("histories")).unwrap().count(), 2);
-    assert_eq!(run_into_folder(&[]).0, "histories history.jsonl notes.txt report.json");
+    assert_eq!(run_into_folder(&[]).0, "histories history.jsonl notes.txt report.json scenario.toml");
     assert_eq!(fs::read_dir(out.join("histories")).unwrap().count(), 0);
     // An invalid scenario does not delete the previous result.
     let rejected = folder.run(&["run", "raft/steady", "--out", "out", "--set", "protocol.raft.election-max=1ms"]);

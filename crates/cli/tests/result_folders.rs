@@ -7,7 +7,6 @@ use crate::common::{
 };
 use serde_json::{Value, json};
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 const GOSSIP: &str =
@@ -67,14 +66,14 @@ fn a_moved_folder_has_every_kind_of_data_file() {
     let kinds = [
         ("network.latency.empirical.file = '../data/d.txt'", "d.txt", "5ms\n7ms\n", "gossip"),
         ("network.matrix.file = '../data/d.csv'", "d.csv", "rtt_ms,a,b,c\na,1,20,30\nb,20,1,40\nc,30,40,1\n", "gossip"),
-        ("network.topology.file = '../data/d.txt'", "d.txt", "0 1\n1 2\n", "gossip"),
+        ("network.topology.edge-list.file = '../data/d.txt'", "d.txt", "0 1\n1 2\n", "gossip"),
         ("outages = '../data/d.csv'", "d.csv", "node,start,end\n1,0,0.5\n", "gossip"),
         ("workload.trace = '../data/d.csv'", "d.csv", "time,op,key\n0.1,get,7\n0.2,set,8\n", "gossip"),
-        ("workload.trace = '../data/d.json'", "d.json", &session, "text"),
+        ("workload.trace = '../data/d.json'", "d.json", session.as_str(), "text"),
     ];
     for (index, (key, name, content, protocol)) in sample(2, kinds).into_iter().enumerate() {
         let folder = TestFolder::with(&format!("data/{name}"), content);
-        folder.write("work/s.toml", format!("name = 's'\nduration = '2s'\nnodes = 3\nprotocol = '{protocol}'\n{key} # kept\n"));
+        folder.write("work/s.toml", format!("name = 's'\nduration = '5s'\nnodes = 3\nprotocol = '{protocol}'\n{key} # kept\n"));
         let expected = digests(&folder, "work/s.toml");
         succeed(&folder, &format!("{} work/s.toml --seeds 2 --out out", ["sweep", "run"][index % 2]));
         let folder = hand_over(folder);
@@ -124,6 +123,7 @@ fn the_copy_finds_the_files_that_its_experiment_varies() {
 #[cfg(unix)]
 #[test]
 fn links_and_pipes_become_files() {
+    use std::io::Write;
     let folder = project("network.latency.empirical.file = 'link.txt'\n");
     std::os::unix::fs::symlink("rtt.txt", folder.path("work/link.txt")).unwrap();
     let mut command =
@@ -156,7 +156,7 @@ fn the_files_of_the_user_stay_in_a_shared_folder() {
         for _ in 0..2 {
             succeed(&folder, &format!("{command} scenario.toml --seeds 2 --out ."));
         }
-        assert_eq!([folder.read("scenario.toml"), folder.read("inputs/rtt.txt")], [&text, "5ms\n"]);
+        assert_eq!([folder.read("scenario.toml"), folder.read("inputs/rtt.txt")], [text.as_str(), "5ms\n"]);
         assert_contains(&folder.read("scenario-2.toml"), &["inputs-2/rtt.txt"]);
         assert!(!folder.path("scenario-3.toml").exists() && !folder.path("inputs-3").exists());
         folder.write("inputs/rtt.txt", "9ms\n");
@@ -219,9 +219,10 @@ fn shards_side_by_side_give_the_files_of_one_sweep() {
 
 #[test]
 fn a_named_figure_is_that_of_its_flags_and_an_edit_runs_nothing() {
-    let folder = project(&format!("{FIGURE}bound = [500, 'Limit=900']\ndigest = false\n"));
+    let folder = project(&format!("{FIGURE}bound = ['500B', 'Limit=900B']\ndigest = false\n"));
     assert_says(&run(&folder, SWEEP), 0, &["figures, each with its data as CSV: out/figures/bytes.svg"]);
-    let drawn = succeed(&folder, "plot out --y bytes.total --x-label Size --bound 500 --bound Limit=900 --data data.csv").stdout;
+    let drawn =
+        succeed(&folder, "plot out --y bytes.total --x-label Size --bound 500B --bound Limit=900B --data data.csv").stdout;
     assert_eq!(
         [folder.read("out/figures/bytes.svg"), folder.read("out/figures/bytes.csv")],
         [drawn.clone(), folder.read("data.csv")]
@@ -367,7 +368,7 @@ fn only_the_version_that_wrote_a_folder_can_refute_its_runs() {
 fn a_folder_of_the_release_says_what_cannot_be_checked() {
     let verify = |name: &str| common::run(&["verify", &format!("crates/cli/tests/stored/30ebe447f/{name}")]);
     assert_says(
-        &verify("faults-over-hops/result"),
+        &verify("faults-over-hops/sweep"),
         3,
         &["commit 30ebe447f", "faults-over-hops:", "Not checked the scenario and its inputs"],
     );
@@ -381,9 +382,11 @@ open("log.txt", "a").write("imported\n")
 WEIGHT = int(open("weight.txt").read())
 
 class Store(quorate.Actor):
+    offers = "register"
+
     def on_request(self, ctx, request):
         from parts import late
-        ctx.broadcast("x" * (WEIGHT + tools.SIZE + late.SIZE))
+        ctx.broadcast("x" * (WEIGHT + tools.SIZE + late.SIZE) + open("suffix.txt").read())
         ctx.reply(request)
 
     def on_message(self, ctx, sender, message):
@@ -394,6 +397,7 @@ fn class_project(keys: &str) -> TestFolder {
     let folder = TestFolder::with("work/s.toml", GOSSIP.replace("protocol = 'gossip'\n", "") + keys);
     folder.write("work/store.py", CLASS);
     folder.write("work/weight.txt", "3");
+    folder.write("work/suffix.txt", "end");
     folder.write("work/parts/late.py", "from . import base\nSIZE = base.SIZE\n");
     folder.write("work/parts/base.py", "SIZE = 5\n");
     folder.write("work/unrelated.py", "");
@@ -409,7 +413,7 @@ fn a_class_is_kept_with_its_modules_and_is_not_run_once_changed() {
     edit(&folder, "work/parts/base.py", "5", "6");
     check(&run(&folder, sweep), 2, &["another sweep", "inputs/python/parts/base.py"]);
     let folder = hand_over(folder);
-    assert_eq!(file_names(&folder.path("copy/inputs/python")), ["parts", "store.py", "tools.py", "weight.txt"]);
+    assert_eq!(file_names(&folder.path("copy/inputs/python")), ["parts", "store.py", "suffix.txt", "tools.py", "weight.txt"]);
     let before = contents(&folder.path("copy"));
     check(&run(&folder, "verify copy"), 2, &["--allow-programs"]);
     succeed(&folder, "verify copy --allow-programs");

@@ -14,6 +14,6 @@ pub struct ClassFiles {
     pub invariants: Option<PathBuf>,
     /// The file of each of the user's modules, with the relative path at which an import looks for it.
     pub modules: Vec<(PathBuf, PathBuf)>,
-    /// The other files that the import has read.
+    /// The other files that the import has read, or that the code names for reading.
     pub data: Vec<PathBuf>,
 }

@@ -74,7 +74,7 @@ impl<'p> SeedTally<'p> {
         self.runs.add_run(&run.row).map_err(spill::error)
     }
 
-    pub(crate) fn summarise(mut self) -> Result<(RunSummary<'p>, PlanRuns<'p>), CliError> {
+    pub(crate) fn summarise(self) -> Result<(RunSummary<'p>, PlanRuns<'p>), CliError> {
         let mut summary = self.runs.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
         summary.marks = self.marks;
         summary.diagnoses = self.diagnoses;

@@ -2,6 +2,7 @@
 
 use crate::built_in::version::with_commit;
 use crate::certificate::document::Version;
+use crate::files::sources::SOURCES_FIELD;
 use crate::terminal::{PathText, append_rows, append_wrapped};
 use quorate_lab_core::corrections::{Change, Correction};
 use quorate_scenario::expect::VerdictStatus;
@@ -32,6 +33,8 @@ struct Difference {
 pub(super) struct Audit {
     pub(super) folder: PathBuf,
     writer: Version,
+    /// Whether the folder lists its scenario and inputs with their hashes.
+    pub(super) has_sources: bool,
     /// The installed programs that are not those of the stored runs.
     pub(super) other_programs: Vec<String>,
     differences: Vec<Difference>,
@@ -55,6 +58,7 @@ impl Audit {
         Audit {
             folder: folder.to_path_buf(),
             writer: Version::of_document(document),
+            has_sources: document.get(SOURCES_FIELD).is_some(),
             other_programs: Vec::new(),
             differences: Vec::new(),
             difference_count: 0,

@@ -91,6 +91,8 @@ pub(super) fn sample_size(audit: &mut Audit, flags: &VerifyFlags) -> u64 {
 pub(super) fn compare_file(audit: &mut Audit, name: &str, expected: &str) {
     audit.compared_files.push(name.to_string());
     match read_regular(&audit.folder.join(name)) {
+        // An earlier version may not have written the file.
+        None if audit.has_sources => audit.add_damage(name, "is missing"),
         None => audit.add_difference(Item::File(name.to_string()), "is missing"),
         Some(stored) if stored == expected.as_bytes() => {}
         Some(stored) => {
