@@ -12,7 +12,7 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
     let [ring_with_crash, ring_with_cut] = [crash, cut].map(|fault| format!("{fault}\nnetwork.topology = 'ring'"));
     let (bound, held) = (Change::Expectation("e"), Change::Verdict(VerdictStatus::Held));
     let undecided = Change::Verdict(VerdictStatus::Undecided);
-    let cases: [(&str, &str, &[Change<'_>], &str); 23] = [
+    let cases: [(&str, &str, &[Change<'_>], &str); 26] = [
         ("0.1.5", "", &[Change::Metric("cost.messages")], "headline-measures idle-traffic"),
         ("0.1.8", "", &[Change::Metric("cost.messages")], "idle-traffic"),
         ("0.1.9", "", &[Change::Metric("cost.messages")], ""),
@@ -20,6 +20,9 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
         ("0.1.9", "hosts.egress = '1MB/s'", &[Change::Run], ""),
         ("0.1.10", "hosts = { egress = '1MB/s', ingress = '1MB/s' }", &[Change::Run], ""),
         ("0.1.9", "workload.changes = [{ at = '1s', from = 0, lead = 1 }]", &[Change::Run], "confirmed-transfers"),
+        ("0.1.10", "network.transport = 'tcp'", &[Change::Run], "late-segments"),
+        ("0.1.10", "network.transport = 'tcp'", &[Change::Metric("transport.timeouts")], "late-segments"),
+        ("0.1.11", "network.transport = 'tcp'", &[Change::Run], ""),
         ("0.1.8", "", &[Change::Metric("failover.time")], "pauses-of-clients"),
         ("0.1.6", "expect.e = 'rate(converges) > 90%'", &[held], "statistics-over-seeds"),
         ("0.1.6", "expect.e = 'op.latency_p99 < 1s'", &[bound], "unanswered-operations"),

@@ -225,6 +225,15 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 9],
         can_cause: |plan, change| change == Change::Run && plan.protocol.name == "raft" && may_transfer_leadership(plan),
     },
+    Correction {
+        name: "late-segments",
+        text: "TCP times out and sends again if a packet is only late, and its timer follows the measured round trip",
+        after: [0, 1, 10],
+        can_cause: |plan, change| {
+            let is_of_transport = |name: &String| name.starts_with("transport.");
+            plan.network.has_tcp() && (change == Change::Run || inputs(plan, change).iter().any(is_of_transport))
+        },
+    },
 ];
 
 impl Correction {
