@@ -132,6 +132,13 @@ fn a_bill_names_the_handshake_the_window_and_repair() {
 }
 
 #[test]
+fn the_wait_for_the_copy_of_a_late_segment_is_billed_as_repair() {
+    let small = "--set network.transport=tcp --set expect.fast=propagation.max<1ms --set workload.value-size=100B";
+    let spike = format!(r#"{small} --set faults=[{{at="0.9s",for="200ms",degrade={{within="0..2",delay="10s"}}}}]"#);
+    assert_eq!(bill(TRANSFER, &spike), "repair 300, transmission 0, message 50");
+}
+
+#[test]
 fn a_bottleneck_costs_the_same_at_either_end_and_is_billed_there() {
     let bill_with = |interface: &str| {
         let hosts = format!(r#"--set hosts=[{{{interface}="10Mbit/s"}}]"#);

@@ -9,7 +9,6 @@ use crate::base::random::{Probability, lane};
 use crate::base::time::Nanos;
 use crate::config::fault::{BurstLoss, Corruption, Degradation};
 use crate::config::setup;
-use crate::config::transport::TIMEOUT_MARGIN;
 
 /// Each message gets one random number, its `draw`, which determines its latency. Each effect derives an independent value from
 /// the draw by calling [`lane`] with one of these indices.
@@ -47,10 +46,10 @@ pub(crate) struct MessageEffects {
 }
 
 impl MessageEffects {
-    /// The further delay of a TCP segment; `None` if it is corrupted. A copy would replace a segment that is held back for long.
+    /// The further delay of a TCP segment; `None` if it is corrupted.
     #[inline]
     pub(crate) fn delay_of_segment(self) -> Option<Nanos> {
-        self.corruption.is_none().then(|| self.extra_delay.saturating_add(self.reordering_delay.min(TIMEOUT_MARGIN)))
+        self.corruption.is_none().then(|| self.extra_delay.saturating_add(self.reordering_delay))
     }
 }
 

@@ -1,10 +1,5 @@
 //! How a link carries messages: one by one, or as the byte stream of a TCP connection.
 
-use crate::base::time::{MILLISECOND, Nanos};
-
-/// Linux adds at least this to the round trip, for its retransmission timeout.
-pub(crate) const TIMEOUT_MARGIN: Nanos = 200 * MILLISECOND;
-
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Transport {
     /// Each message travels alone, and may be lost, duplicated or overtaken.
@@ -72,6 +67,8 @@ pub enum Sharing {
     Fair,
     /// Each puts its whole window into one queue.
     Fifo,
+    /// Like `Fifo`, but the queue lies beyond the host. Its senders do not see it, so a wait there can cause a timeout.
+    Router,
 }
 
 /// What the TCP connections of a run have done, apart from carrying its messages.

@@ -67,7 +67,7 @@ pub fn lossy_links(setup: &Setup, tolerated_loss: f64) -> Option<&'static str> {
 
 /// Whether a delay, a slowdown or the loss of messages lasts until the end of the run, with or without a fault.
 pub fn is_hindered_until_end(outcome: &Outcome) -> bool {
-    // Without a fault, only the links' own loss makes TCP repeat a segment.
+    // Without a fault, only the links' own loss or delay makes TCP repeat a segment.
     let repairs_loss =
         outcome.faults().last_fault().is_none() && outcome.ledger.transport.is_some_and(|tcp| tcp.resent_bytes > 0);
     outcome.faults().hindrance().is_some() || baseline_loss(outcome) > 0.0 || repairs_loss

@@ -1,4 +1,4 @@
-//! Connections under partitions, crashes and loss.
+//! Connections under partitions, crashes, loss and delay.
 
 use super::writer::*;
 use crate::support::{count_dropped, crash, fault_at, probability, simulate, single_node};
@@ -12,15 +12,6 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::{Stall, Trace, TraceSelection};
 use quorate_engine::transport::{Opening, Sharing, Tcp, Transport};
 use quorate_engine::{NodeId, NodeSet, Time, erased};
-
-fn cut(number: u32, (from, to): (u32, u32), start_ms: u64, end_ms: u64) -> [ScheduledFault; 2] {
-    let partition = Partition::OneWay(single_node(from), single_node(to));
-    [fault_at(start_ms, Fault::Partition(number, partition)), fault_at(end_ms, Fault::Heal(number))]
-}
-
-fn outage(node: u32, start_ms: u64, end_ms: u64) -> [ScheduledFault; 2] {
-    [fault_at(start_ms, crash(single_node(node))), fault_at(end_ms, Fault::Restart(single_node(node)))]
-}
 
 /// Node 0 sends small messages to node 1 at these times. The round trip is 100 ms, so the first timeout takes 300 ms.
 fn pair(faults: [ScheduledFault; 2], times_ms: &[u64]) -> Experiment {
@@ -126,7 +117,8 @@ fn random_experiment(seed: u64) -> Experiment {
     let tcp = Tcp {
         initial_window: 1 + below(12) as u32,
         opening: [Opening::AtStart, Opening::OnDemand][below(2) as usize],
-        sharing: [Sharing::Fair, Sharing::Fifo][below(2) as usize],
+        handshakes: 1 + below(2) as u32,
+        sharing: [Sharing::Fair, Sharing::Fifo, Sharing::Router][below(3) as usize],
         ..Tcp::default()
     };
     let mut experiment = Experiment::new(3, 0.0, tcp);
@@ -141,17 +133,22 @@ fn random_experiment(seed: u64) -> Experiment {
     }
     let link = &mut experiment.setup.network.links[0];
     link.bandwidth = bandwidths[6];
-    link.latency = Distribution::Uniform { low_ns: 0, high_ns: below(4) * 20 * MILLISECOND };
+    link.latency = Distribution::Uniform { low_ns: 0, high_ns: [0, 20, 40, 60, 600][below(5) as usize] * MILLISECOND };
     link.loss = probability([0.0, 0.01, 0.1][below(3) as usize]);
     assert_eq!(link.transport, Transport::Tcp(tcp));
     for number in 0..below(6) as u32 {
         let (from, start) = (below(3) as u32, below(2_000));
         let end = start + 1 + below(1_000) / [1, 30][below(2) as usize];
-        let degradation =
-            Degradation { loss: probability(0.5), ..Degradation::without_effect(single_node(from), NodeSet::range(0, 3)) };
-        experiment.setup.faults.extend(match below(4) {
+        let high_ns = [0, 300, 1_000, 10_000][below(4) as usize] * MILLISECOND;
+        let degradation = Degradation {
+            loss: probability([0.0, 0.5][below(2) as usize]),
+            delay: Some(Distribution::Uniform { low_ns: high_ns * below(2), high_ns }.into()),
+            both_ways: below(2) == 0,
+            ..Degradation::without_effect(single_node(from), NodeSet::range(0, 3))
+        };
+        experiment.setup.faults.extend(match below(5) {
             0 => outage(from, start, end),
-            1 => [fault_at(start, Fault::Degrade(number, degradation)), fault_at(end, Fault::Mend(number))],
+            1 | 2 => [fault_at(start, Fault::Degrade(number, degradation)), fault_at(end, Fault::Mend(number))],
             _ => cut(number, (from, (from + 1 + below(2) as u32) % 3), start, end),
         });
     }

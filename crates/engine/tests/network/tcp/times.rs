@@ -26,7 +26,7 @@ fn closed_form(mut bytes: f64, round_trip_ms: f64, rate_mbit: f64, tcp: &Tcp) ->
 }
 
 fn like_ns3() -> Tcp {
-    Tcp { sharing: Sharing::Fifo, resets_when_idle: false, ..Tcp::default() }
+    Tcp { sharing: Sharing::Router, resets_when_idle: false, ..Tcp::default() }
 }
 
 /// Node 0 sends so many bytes to each peer at the start.
@@ -55,7 +55,7 @@ proptest! {
         initial_window in 1..40u32,
         max_window_segments in 4..3_000u64,
         handshakes in 0..3u32,
-        is_fair in any::<bool>(),
+        sharing in prop::sample::select(vec![Sharing::Fair, Sharing::Fifo, Sharing::Router]),
         bottleneck in 0..3,
     ) {
         let tcp = Tcp {
@@ -63,7 +63,7 @@ proptest! {
             max_window_bytes: max_window_segments * SEGMENT as u64,
             opening: if handshakes == 0 { Opening::AtStart } else { Opening::OnDemand },
             handshakes: handshakes.max(1),
-            sharing: if is_fair { Sharing::Fair } else { Sharing::Fifo },
+            sharing,
             ..Tcp::default()
         };
         let limit = |stage| (stage == bottleneck).then(|| mbit(rate.into()));
@@ -87,6 +87,13 @@ fn lossless_transfers_agree_with_ns3() {
         let results = fan_out(peers, bytes, round_trip_ms, mbit(rate), like_ns3()).run();
         assert_near(results.mean_time(), expected, 0.001);
         assert_eq!(results.counts(), TransportCounts::default());
+    }
+}
+
+#[test]
+fn a_queue_that_outlasts_the_timeout_slows_a_fan_out_as_in_ns3() {
+    for (peers, bytes, round_trip_ms, rate, ns3) in [(16, 200_000, 50.0, 20.0, 1_576.6), (5, 2_000_000, 28.0, 67.0, 1_607.35)] {
+        assert_near(fan_out(peers, bytes, round_trip_ms, mbit(rate), like_ns3()).run().mean_time(), ns3, 0.15);
     }
 }
 
@@ -122,13 +129,17 @@ fn each_lost_segment_is_sent_again_once() {
 }
 
 #[test]
-fn reordering_holds_a_connection_back_no_longer_than_until_its_timeout() {
-    for (extra_ms, expected) in [(30, 80.0), (10_000, 250.0)] {
+fn a_copy_replaces_a_segment_that_reordering_holds_back_for_long() {
+    // The copies leave after 300, 900 and 2,100 ms, and each is held back with a probability of 0.1.
+    let repaired = 0.9 * (50.0 + 0.1 * 350.0 + 0.01 * 950.0 + 0.001 * 2_150.0);
+    for (share, extra_ms, expected) in [(1.0, 30, 80.0), (1.0, 10_000, 10_050.0), (0.1, 10_000, repaired)] {
         let mut experiment = Experiment::new(2, 100.0, like_ns3());
         let extra = Distribution::Constant { ns: extra_ms * 1_000_000 }.into();
-        experiment.setup.network.links[0].reordering = Some(Reordering { probability: probability(1.0), extra });
+        experiment.setup.network.links[0].reordering = Some(Reordering { probability: probability(share), extra });
         experiment.send(0, (0, 1), 100);
-        assert_eq!(experiment.run().times(), [expected]);
+        // Five standard errors of 1,000 seeds are 28 %.
+        let (seeds, tolerance) = if share < 1.0 { (1_000, 0.28) } else { (1, 0.0) };
+        assert_near(mean_over_seeds(experiment, seeds), expected, tolerance);
     }
 }
 

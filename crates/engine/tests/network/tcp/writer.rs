@@ -1,6 +1,7 @@
 //! A test protocol whose nodes send messages of any size on command, and report each that they receive.
 
-use crate::support::simulate_and_replay;
+use crate::support::{crash, fault_at, simulate_and_replay, single_node};
+use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{Bandwidth, HostGroup, PlannedOperation, Setup};
 use quorate_engine::simulate::Run;
@@ -93,6 +94,15 @@ impl Actor for Writer {
 
 pub(crate) fn mbit(rate: f64) -> Bandwidth {
     Bandwidth { bytes_per_second: (rate * 1e6 / 8.0) as u64, queue_bytes: None }
+}
+
+pub(crate) fn cut(number: u32, (from, to): (u32, u32), start_ms: u64, end_ms: u64) -> [ScheduledFault; 2] {
+    let partition = Partition::OneWay(single_node(from), single_node(to));
+    [fault_at(start_ms, Fault::Partition(number, partition)), fault_at(end_ms, Fault::Heal(number))]
+}
+
+pub(crate) fn outage(node: u32, start_ms: u64, end_ms: u64) -> [ScheduledFault; 2] {
+    [fault_at(start_ms, crash(single_node(node))), fault_at(end_ms, Fault::Restart(single_node(node)))]
 }
 
 /// A full mesh, and the orders that its nodes get.

@@ -90,7 +90,7 @@ pub(crate) const TCP: Section<Tcp> = section![
     defaulted!("handshakes", integer!(1_u32..=10), 1, "Round trips that opening a connection takes: 2 with TLS 1.3, and 3 with TLS 1.2.") => .handshakes,
     defaulted!("idle-reset", FLAG, true, "Whether the window of an idle connection shrinks back to the initial one, as in Linux.") => .resets_when_idle,
     defaulted!("sharing", types::SHARING, "fair",
-        "Whether the connections of a host take turns at its `egress`, or each puts its whole window into one queue.") => .sharing,
+        "Whether the connections of a host take turns at its `egress`, or each puts its whole window into one queue. With \"router\", that queue is outside the host, so a wait in it can cause a timeout.") => .sharing,
     optional("send-buffer", SIZE,
         "Most bytes that wait in a connection, without headers. A message that does not fit is dropped, unless none waits. Default: unlimited.") => .send_buffer_bytes,
 ];

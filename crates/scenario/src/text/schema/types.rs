@@ -104,7 +104,7 @@ choices! {
     TIE_BREAK: TieBreak = ["permuted" => Permuted, "source" => Source];
     ROUTING: Routing = ["fewest-hops" => FewestHops, "neighbours" => Neighbours];
     OPENING: Opening = ["open" => AtStart, "on-demand" => OnDemand];
-    SHARING: Sharing = ["fair" => Fair, "fifo" => Fifo];
+    SHARING: Sharing = ["fair" => Fair, "fifo" => Fifo, "router" => Router];
     GROUP_LINKS: GroupLinks = ["mesh" => Mesh, "star" => Star];
     TAIL: UnsyncedTail = ["lost" => Lost, "torn" => Torn];
     REPLICA_CHOICE: ReplicaChoice = ["home" => Home, "any" => Random, "turn" => RoundRobin, "sticky" => Sticky];

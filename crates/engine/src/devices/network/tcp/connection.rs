@@ -2,7 +2,8 @@
 
 use super::EventNumber;
 use super::bill::WaitClocks;
-use super::flight::FlightId;
+use super::flight::{Flight, FlightId};
+use super::handshake::Round;
 use super::path::Path;
 use super::sender::Sender;
 use super::stream::Stream;
@@ -11,27 +12,15 @@ use crate::config::setup::Packets;
 use crate::config::transport::{Sharing, Tcp};
 use crate::devices::network::Links;
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// With fair sharing, a connection occupies its host's interface for this long, or for its initial window if that takes longer.
 const TURN: Nanos = 10 * MILLISECOND;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Phase {
     Closed,
-    /// A SYN reaches the receiver `at` this time, after so many `timeouts`.
-    SynInFlight {
-        at: Time,
-        timeouts: u32,
-    },
-    /// A SYN was lost, and the next one is sent `at` this time.
-    SynLost {
-        at: Time,
-        timeouts: u32,
-    },
-    /// The receiver has accepted, and the handshake ends `at` this time.
-    Accepted {
-        at: Time,
-    },
+    Opening(Box<Round>),
     Open,
     /// The connection was reset. It sends nothing, but may still have messages in flight.
     Orphaned,
@@ -72,8 +61,10 @@ pub(super) struct Connection {
     pub(super) turn: Option<Turn>,
     /// The random number of the next flight. The first after a pause takes that of its message.
     pub(super) draw: u64,
-    /// When the head of the latest flight reaches the end of its link. Flights do not overtake each other.
+    /// When the head of the latest flight reaches the end of its link, not counting `stragglers`. No later flight overtakes it.
     pub(super) last_head: Time,
+    /// The stragglers that later flights can still overtake, in order of their heads.
+    pub(super) stragglers: VecDeque<Flight>,
     /// The flights on their way to the first inbound queue. Only the first has an event.
     pub(super) approaching: VecDeque<FlightId>,
     /// When the latest flight has left the sender's queues.
@@ -96,8 +87,7 @@ impl Connection {
     pub(super) fn new(links: &Links, path: Path, tcp: Tcp, phase: Phase) -> Connection {
         let segments = links.segments_on(&path);
         let segment = u64::from(segments.payload_bytes);
-        let round_trip = links.usual_latency(&path).saturating_add(links.usual_latency(&path.reversed()));
-        let sender = Sender::new(&tcp, segment, round_trip);
+        let sender = Sender::new(&tcp, segment, links.healthy_round_trip(&path));
         let turn = links.egress_on(&path).filter(|_| tcp.sharing == Sharing::Fair).map(|egress| {
             let wanted = (egress.bytes_in(TURN) / segments.full_bytes()).max(sender.initial_window() / segment);
             let fitting = egress.queue_bytes.map_or(wanted, |queue| wanted.min(queue / segments.full_bytes()));
@@ -113,6 +103,7 @@ impl Connection {
             turn,
             draw: 0,
             last_head: Time::ZERO,
+            stragglers: VecDeque::new(),
             approaching: VecDeque::new(),
             last_departure: Time::ZERO,
             queued_flight_count: 0,
@@ -137,22 +128,36 @@ impl Connection {
         }
     }
 
+    /// Charges all time since a straggler was sent to repair, if these bytes are about to replace some of it.
+    pub(super) fn charge_replaced_straggler(&mut self, now: Time, bytes: &Range<u64>) {
+        if let Some(straggler) = self.stragglers.iter().find(|straggler| straggler.bytes.contains(&bytes.start)) {
+            self.clocks.repair = self.clocks.repair.max(straggler.clocks.repair + now.since(straggler.stamp.at));
+        }
+    }
+
+    /// Whether the fate of some flight is not known yet.
+    #[inline]
+    pub(super) fn has_pending_flights(&self) -> bool {
+        self.queued_flight_count > 0 || !self.stragglers.is_empty()
+    }
+
     /// When the connection must act next.
     pub(super) fn next_event(&self, now: Time) -> Time {
-        match self.phase {
+        let of_phase = match &self.phase {
             Phase::Closed | Phase::Orphaned => Time::NEVER,
-            Phase::SynInFlight { at, .. } | Phase::SynLost { at, .. } | Phase::Accepted { at } => at,
+            Phase::Opening(round) => round.next_event(),
             Phase::Open => {
                 let has_unsent = self.stream.unsent_bytes() > 0;
                 let awaited_turn = self.turn.filter(|turn| turn.ends_at > now && (has_unsent || self.sender.has_losses()));
-                self.sender.next_event(has_unsent).min(awaited_turn.map_or(Time::NEVER, |turn| turn.ends_at))
+                self.sender.next_event(now, has_unsent).min(awaited_turn.map_or(Time::NEVER, |turn| turn.ends_at))
             }
-        }
+        };
+        self.stragglers.front().map_or(of_phase, |straggler| of_phase.min(straggler.burst.head))
     }
 
     /// Whether forgetting the connection would change nothing, if a new one would begin in `first_phase`.
     pub(super) fn is_forgettable(&self, now: Time, first_phase: Phase) -> bool {
         let is_like_new = self.phase == first_phase && self.sender.is_cold(now) && self.stream.last_arrival < now;
-        self.stream.is_empty() && self.queued_flight_count == 0 && (is_like_new || self.phase == Phase::Orphaned)
+        self.stream.is_empty() && !self.has_pending_flights() && (is_like_new || self.phase == Phase::Orphaned)
     }
 }

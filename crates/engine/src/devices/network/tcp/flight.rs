@@ -1,6 +1,7 @@
 //! A flight, and what its path has done to it so far.
 
 use super::bill::WaitClocks;
+use super::scoreboard::Hole;
 use super::table::ConnectionId;
 use crate::base::time::{Nanos, Time};
 use crate::devices::network::Burst;
@@ -9,11 +10,29 @@ use std::ops::Range;
 /// Names a flight that has an inbound queue ahead of it.
 pub(crate) type FlightId = u32;
 
+/// Identifies one transmission of a segment.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stamp {
+    /// When the retransmission timer begins to run for its flight.
+    pub(super) at: Time,
+    /// Counts the segments of the connection, also those that are sent again.
+    pub(super) number: u64,
+}
+
+impl Stamp {
+    /// The stamp of a later segment of the same flight.
+    pub(super) fn after(self, count: u64) -> Stamp {
+        Stamp { number: self.number + count, ..self }
+    }
+}
+
 /// Bytes that a connection has sent back to back.
 #[derive(Clone, Debug)]
 pub(super) struct Flight {
     pub(super) connection: ConnectionId,
     pub(super) bytes: Range<u64>,
+    /// That of the first segment.
+    pub(super) stamp: Stamp,
     /// The segments that no queue has dropped, which are the first ones.
     pub(super) carried_count: u64,
     /// Their times at the current stage.
@@ -47,11 +66,17 @@ impl Flight {
         self.burst.head = self.time_of(count);
         self.burst.bytes -= burst.bytes;
         self.bytes.start = boundary;
+        self.stamp = self.stamp.after(count);
         self.carried_count -= count;
         self.follows_piece = true;
         self.lost.retain(|lost| lost.end > count);
         self.lost.iter_mut().for_each(|lost| *lost = lost.start.saturating_sub(count)..lost.end - count);
         front
+    }
+
+    /// Some of the flight's bytes, as a hole. Its segments have `segment` bytes each.
+    pub(super) fn hole(&self, bytes: Range<u64>, segment: u64) -> Hole {
+        Hole { stamp: self.stamp.after((bytes.end - 1 - self.bytes.start) / segment), bytes }
     }
 
     /// Takes what a queue has made of the burst.

@@ -6,19 +6,26 @@
 //! time at which it takes effect. A message that fits the window therefore costs one event, its delivery. If a partition has begun
 //! by then, the delivery is revoked, and the bytes count as lost.
 //!
+//! Flights keep their order, except for a *straggler*: one that its link delays so much that a copy could arrive first. A straggler
+//! waits in its connection until no later flight can overtake it. So the receiver always sees flights in the order of their arrival.
+//!
 //! Each direction has its own connection. Nothing here knows the content of a message: the world keeps that as a *parcel*, and
 //! learns what becomes of it from [`Notice`]s. `docs/tcp.md` describes the model for users.
 
+mod acks;
 mod bill;
 mod connection;
 mod flight;
+mod handshake;
 mod lifetime;
 mod path;
 mod ranges;
+mod scoreboard;
 mod sender;
 mod shortcut;
 mod stream;
 mod table;
+mod timer;
 mod transit;
 mod window;
 
@@ -63,7 +70,7 @@ pub(crate) type EventNumber = u32;
 /// An event that the connections have asked for. It is stale unless its connection still expects its number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum ConnectionEvent {
-    /// An acknowledgement, a timeout, a turn or a step of the handshake is due.
+    /// An acknowledgement, a timeout, a turn, a straggler or a step of the handshake is due.
     Wake(ConnectionId, EventNumber),
     /// The flight reaches an inbound queue.
     FlightQueues(FlightId),
@@ -223,11 +230,11 @@ impl Transport<'_> {
     fn revoke_deliveries(&mut self, id: ConnectionId) {
         self.catch_up(id);
         let connection = self.connections.table.at(id);
-        let (path, phase) = (connection.path, connection.phase);
+        let (path, is_orphaned) = (connection.path, connection.phase == Phase::Orphaned);
         let bytes = connection.stream.revoke(self.now);
         connection.sender.revoke(bytes, Time(self.now.0.saturating_sub(self.links.usual_latency(&path))));
         self.hold_if_blocked(id, path);
-        if phase == Phase::Orphaned {
+        if is_orphaned {
             self.drop_messages(id, 0, DropCause::Reset);
         }
         self.proceed(id);
@@ -254,13 +261,22 @@ impl Transport<'_> {
 
     /// Does all that is due now, and schedules the connection's next events.
     fn proceed(&mut self, id: ConnectionId) {
-        if self.connections.table.at(id).phase != Phase::Open {
-            self.advance_handshake(id);
+        match self.connections.table.at(id).phase {
+            Phase::Open => self.release_stragglers(id, self.now),
+            Phase::Closed | Phase::Opening(_) => self.advance_handshake(id),
+            Phase::Orphaned => {
+                self.discard_superseded_stragglers(id);
+                self.release_stragglers(id, self.now);
+                self.drop_stranded_messages(id);
+            }
         }
         while self.connections.table.at(id).phase == Phase::Open {
             self.send_flights(id);
             let sender = &mut self.connections.table.at(id).sender;
             if sender.receive_ack(self.now) {
+                if !sender.timer.has_expired() {
+                    self.end_stall(id, self.now);
+                }
                 continue;
             }
             let Some(sent_at) = sender.time_out(self.now) else { break };

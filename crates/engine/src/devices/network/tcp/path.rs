@@ -2,6 +2,7 @@
 
 use super::super::degradations::Hop;
 use super::super::{Burst, HOME_TO_REPLICA_LANE, Links};
+use super::timer::TIMEOUT_MARGIN;
 use crate::base::id::NodeId;
 use crate::base::link::Endpoints;
 use crate::base::meter::InboundQueue;
@@ -44,6 +45,12 @@ impl Path {
     }
 }
 
+/// Whether a latency is so long that it alone may cause a timeout. Later packets can overtake such a *straggler*.
+#[inline]
+pub(super) fn straggles(latency: Nanos, healthy_latency: Nanos) -> bool {
+    latency.saturating_sub(healthy_latency) > TIMEOUT_MARGIN
+}
+
 impl Links {
     /// The definition of the path's link. The first one also applies between a client and its home.
     #[inline(always)]
@@ -68,9 +75,18 @@ impl Links {
     /// The median latency now, without queues. Acknowledgements take exactly this long.
     #[inline]
     pub(super) fn usual_latency(&self, path: &Path) -> Nanos {
+        self.healthy_latency(path).saturating_add(path.link.map_or(0, |link| self.degradations.median_delay(link)))
+    }
+
+    /// The median latency without queues and faults.
+    #[inline]
+    pub(super) fn healthy_latency(&self, path: &Path) -> Nanos {
         let to_home = if path.client.is_some() { self.client_median } else { 0 };
-        let on_link = |link: Endpoints| self.kind(link.0, link.1).median.saturating_add(self.degradations.median_delay(link));
-        to_home.saturating_add(path.link.map_or(0, on_link))
+        to_home.saturating_add(path.link.map_or(0, |(from, to)| self.kind(from, to).median))
+    }
+
+    pub(super) fn healthy_round_trip(&self, path: &Path) -> Nanos {
+        self.healthy_latency(path).saturating_add(self.healthy_latency(&path.reversed()))
     }
 
     /// Whether the path loses everything now, although no partition blocks it.

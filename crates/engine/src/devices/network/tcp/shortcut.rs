@@ -3,13 +3,13 @@
 
 use super::Connections;
 use super::connection::{Connection, Phase};
-use super::path::Path;
+use super::path::{Path, straggles};
 use super::table::Slot;
 use crate::base::time::{Nanos, Time};
 use crate::config::transport::Tcp;
 use crate::devices::network::Links;
 
-/// One segment that is certain to arrive, and to be acknowledged.
+/// One segment that is certain to arrive, and to be acknowledged before any timeout.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SmallMessage {
     pub(crate) sent_at: Time,
@@ -35,7 +35,7 @@ impl Connection {
     #[inline]
     pub(super) fn send_small(&mut self, message: SmallMessage) -> Option<Time> {
         let (now, bytes) = (message.sent_at, u64::from(message.bytes));
-        if self.phase != Phase::Open || !self.stream.is_empty() || self.queued_flight_count > 0 || self.stalled_since.is_some() {
+        if self.phase != Phase::Open || !self.stream.is_empty() || self.has_pending_flights() || self.stalled_since.is_some() {
             return None;
         }
         self.sender.receive_earlier_acks(now);
@@ -79,7 +79,8 @@ impl Links {
         if bytes > self.segments_on(path).payload_bytes.into() || has_queue || has_state || self.is_dead(&back) {
             return None;
         }
-        let latency = self.draw_segment(now, path, draw, true)?;
+        let latency =
+            self.draw_segment(now, path, draw, true).filter(|latency| !straggles(*latency, self.healthy_latency(path)))?;
         Some(SmallMessage { sent_at: now, bytes: bytes.max(1) as u32, latency, ack_latency: self.usual_latency(&back) })
     }
 
@@ -87,7 +88,7 @@ impl Links {
     #[inline]
     pub(crate) fn small_message_on_fast_path(&self, now: Time, bytes: u64, latency: Nanos) -> Option<SmallMessage> {
         let kind = &self.kinds[0];
-        let fits = bytes <= kind.segments().payload_bytes.into();
-        fits.then_some(SmallMessage { sent_at: now, bytes: bytes.max(1) as u32, latency, ack_latency: kind.median })
+        let is_plain = bytes <= kind.segments().payload_bytes.into() && !straggles(latency, kind.median);
+        is_plain.then_some(SmallMessage { sent_at: now, bytes: bytes.max(1) as u32, latency, ack_latency: kind.median })
     }
 }

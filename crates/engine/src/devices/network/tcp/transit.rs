@@ -1,13 +1,15 @@
 //! Sends flights through the queues and over the link of their connection, and lands them at its receiver.
 
-use super::connection::Phase;
+use super::acks::Ack;
 use super::flight::{Flight, FlightId};
+use super::path::straggles;
 use super::table::ConnectionId;
 use super::{ConnectionEvent, Notice, Transport};
 use crate::base::link::{DropCause, Transit};
 use crate::base::meter::InboundQueue;
 use crate::base::random::lane;
 use crate::base::time::{MILLISECOND, Nanos, Time};
+use crate::config::transport::Sharing;
 use crate::devices::network::Burst;
 use std::ops::Range;
 
@@ -40,14 +42,22 @@ impl Transport<'_> {
         let doomed = if is_new { connection.stream.begin(&bytes) } else { Vec::new() };
         if !is_new {
             self.connections.counts.resent_bytes += wire_bytes;
+            if self.connections.keeps_bills {
+                connection.charge_replaced_straggler(now, &bytes);
+            }
         }
-        let tail = connection.sender.send(now, bytes.clone());
+        // Linux does not resend a segment that is still in a queue of its own host.
+        let has_own_queue = connection.tcp.sharing != Sharing::Router && self.links.egress_on(&path).is_some();
+        let timed_from = if has_own_queue { now.max(self.links.egress_free_at(&path)) } else { now };
+        connection.sender.timer.healthy_round_trip = self.links.healthy_round_trip(&path);
+        let (stamp, tail) = connection.sender.send(now, bytes.clone(), timed_from);
         let burst =
             Burst { head: now, tail, bytes: wire_bytes, packet_bytes: segments.full_bytes(), waited: 0, is_divisible: true };
         let clocks = connection.clocks;
         let mut flight = Flight {
             connection: id,
             bytes,
+            stamp,
             carried_count: count,
             burst,
             lost: Vec::new(),
@@ -56,8 +66,7 @@ impl Transport<'_> {
             follows_piece: false,
             clocks,
         };
-        let has_sender_queues = self.links.has_sender_queues(&path);
-        if has_sender_queues {
+        if self.links.has_sender_queues(&path) {
             flight.leave_queue(self.links.pass_sender_queues(&path, burst));
             connection.turn.iter_mut().for_each(|turn| turn.spend(size, self.links.egress_free_at(&path)));
         }
@@ -70,16 +79,41 @@ impl Transport<'_> {
         let doomed: Vec<u64> = doomed.into_iter().map(index_of).collect();
         self.cross_link(&mut flight, &doomed);
         let connection = self.connections.table.at(id);
-        let queue = self.links.first_inbound_queue_on(&path);
-        let arrives_whole = queue.is_none() && flight.lost.is_empty() && flight.carried_count == count;
-        if is_new && !arrives_whole {
+        let is_straggler = straggles(flight.latency, self.links.healthy_latency(&path));
+        let lands_now = !is_straggler && self.links.first_inbound_queue_on(&path).is_none();
+        let arrives_whole = lands_now && flight.lost.is_empty() && flight.carried_count == count;
+        // Stragglers may land first, and must not complete these bytes.
+        if is_new && (!arrives_whole || !connection.stragglers.is_empty()) {
             connection.stream.mark_missing(flight.bytes.clone());
         }
-        if let Some(queue) = queue {
+        let head = flight.burst.head;
+        if is_straggler {
+            connection.sender.expect_straggler(flight.hole(flight.bytes.clone(), segment), head);
+            let position = connection.stragglers.partition_point(|other| other.burst.head <= head);
+            return connection.stragglers.insert(position, flight);
+        }
+        if flight.carried_count > 0 {
+            connection.last_head = head;
+            self.release_stragglers(id, head);
+        }
+        self.leave_link(flight);
+    }
+
+    /// Passes on the stragglers whose heads arrive by `until`. No further flight may arrive before that time.
+    #[inline]
+    pub(super) fn release_stragglers(&mut self, id: ConnectionId, until: Time) {
+        while let Some(flight) = self.connections.table.at(id).stragglers.pop_front_if(|flight| flight.burst.head <= until) {
+            self.leave_link(flight);
+        }
+    }
+
+    fn leave_link(&mut self, flight: Flight) {
+        let connection = self.connections.table.at(flight.connection);
+        if let Some(queue) = self.links.first_inbound_queue_on(&connection.path) {
             connection.queued_flight_count += 1;
             return self.approach(flight, queue);
         }
-        if has_sender_queues {
+        if self.links.has_sender_queues(&connection.path) {
             self.links.record_total_wait(flight.burst.waited);
         }
         self.land(flight);
@@ -107,13 +141,11 @@ impl Transport<'_> {
             }
         }
         let connection = self.connections.table.at(id);
-        let head = flight.burst.head + latency.unwrap_or_else(|| self.links.usual_latency(&path));
+        let head = flight.burst.head + latency.unwrap_or_else(|| self.links.healthy_latency(&path));
         flight.latency = head - flight.burst.head;
         flight.burst.head = head.max(connection.last_head);
         flight.burst.tail = (flight.burst.tail + flight.latency).max(flight.burst.head);
-        if latency.is_some() {
-            connection.last_head = flight.burst.head;
-        } else {
+        if latency.is_none() {
             flight.carried_count = 0;
         }
     }
@@ -141,10 +173,11 @@ impl Transport<'_> {
     }
 
     fn schedule_entry(&mut self, index: FlightId) {
-        let burst = &mut self.connections.queued_flights[index as usize].0.burst;
+        let Flight { connection, stamp, burst, .. } = &mut self.connections.queued_flights[index as usize].0;
         // The connection's previous flight may have lasted beyond this one's head.
         burst.head = burst.head.max(self.now);
         burst.tail = burst.tail.max(burst.head);
+        self.connections.table.at(*connection).sender.expect_wait(*stamp, burst.head);
         let (head, number) = (burst.head, self.connections.take_event_number());
         self.connections.notices.push(Notice::Schedule(head, number, ConnectionEvent::FlightQueues(index)));
     }
@@ -179,14 +212,15 @@ impl Transport<'_> {
         if flight.carried_count > 0 {
             flight.leave_queue(self.links.enqueue_inbound(flight.burst, queue, endpoints));
         }
+        self.catch_up(id);
         if let Some(next) = self.links.next_inbound_queue(queue, endpoints.1) {
             let index = self.connections.queued_flights.insert((flight, next));
-            return self.schedule_entry(index as FlightId);
+            self.schedule_entry(index as FlightId);
+        } else {
+            self.links.record_total_wait(flight.burst.waited);
+            self.connections.table.at(id).queued_flight_count -= 1;
+            self.land(flight);
         }
-        self.links.record_total_wait(flight.burst.waited);
-        self.catch_up(id);
-        self.connections.table.at(id).queued_flight_count -= 1;
-        self.land(flight);
         self.proceed(id);
     }
 
@@ -200,10 +234,10 @@ impl Transport<'_> {
         let (links, segments) = (&*self.links, connection.segments);
         let segment = u64::from(segments.payload_bytes);
         let ack_latency = links.usual_latency(&path.reversed());
-        connection.sender.round_trip = ack_latency.saturating_add(links.usual_latency(&path));
+        let ack_straggles = straggles(ack_latency, links.healthy_latency(&path.reversed()));
         let arrival_of = |index: u64| flight.time_of(index);
         let index_of = |offset: u64| (offset - flight.bytes.start) / segment;
-        let sent_at = |offset: u64| Time(arrival_of(index_of(offset)).0 - flight.latency);
+        let mut has_timely_ack = false;
         // Bytes before this offset have an acknowledgement or a hole.
         let mut settled = flight.bytes.start;
         for run in flight.runs() {
@@ -226,22 +260,26 @@ impl Transport<'_> {
                 continue;
             }
             if settled < bytes.start {
-                connection.sender.expect_silence(settled..bytes.start, sent_at(settled));
-            }
-            let times = (arrival_of(run.start) + ack_latency, arrival_of(run.end - 1) + ack_latency);
-            connection.sender.expect_ack(times, bytes.end - bytes.start, cumulative);
-            if flight.follows_piece && run.start == 0 {
-                connection.sender.join_last_acks();
+                connection.sender.expect_silence(flight.hole(settled..bytes.start, segment));
             }
             settled = bytes.end;
+            let ack = Ack {
+                at: arrival_of(run.start) + ack_latency,
+                last_at: arrival_of(run.end - 1) + ack_latency,
+                bytes,
+                cumulative,
+                stamp: flight.stamp.after(run.start),
+                leads_flight: run.start == 0 && !flight.follows_piece,
+            };
+            let is_joined = run.start == 0 && flight.follows_piece && connection.sender.join_ack(&ack);
+            if !is_joined {
+                has_timely_ack |= connection.sender.expect_ack(ack, ack_straggles);
+            }
         }
         if settled < flight.bytes.end {
-            connection.sender.expect_silence(settled..flight.bytes.end, sent_at(settled));
+            connection.sender.expect_silence(flight.hole(settled..flight.bytes.end, segment));
         }
-        if connection.phase == Phase::Orphaned && connection.sender.has_losses() {
-            let complete_count = connection.stream.complete_count();
-            self.drop_messages(id, complete_count, DropCause::Reset);
-        } else if settled > flight.bytes.start {
+        if has_timely_ack {
             self.end_stall(id, Time(flight.burst.head.0 - flight.latency));
         }
     }
