@@ -1,17 +1,24 @@
 //! Tests `quorate trace --to otlp`. `scripts/check-otlp` also parses the output with OpenTelemetry's own definitions.
 
-use crate::common::{check, effort, items, json, run, words};
+use crate::common::{TestFolder, check, effort, items, json, run, words};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The exported spans by their ids.
 fn spans(arguments: &str) -> BTreeMap<String, Value> {
-    let export = json(&words(&format!("trace {arguments} --to otlp")));
+    let export = run(&words(&format!("trace {arguments} --to otlp")));
+    check(&export, 0, &[]);
     let mut by_id = BTreeMap::new();
-    for span in items(&export["resourceSpans"]).iter().flat_map(|resource| items(&resource["scopeSpans"][0]["spans"])) {
-        assert_eq!(by_id.insert(text(span, "spanId").to_string(), span.clone()), None);
+    for span in export.stdout.lines().flat_map(spans_in) {
+        assert_eq!(by_id.insert(text(&span, "spanId").to_string(), span), None);
     }
     by_id
+}
+
+fn spans_in(request: &str) -> Vec<Value> {
+    assert!(request.len() < 20 << 20, "the Collector refuses a request of {} bytes", request.len());
+    let request: Value = serde_json::from_str(request).unwrap();
+    items(&request["resourceSpans"]).iter().flat_map(|resource| items(&resource["scopeSpans"][0]["spans"])).cloned().collect()
 }
 
 fn text<'a>(span: &'a Value, key: &str) -> &'a str {
@@ -60,6 +67,21 @@ fn ids_repeat_only_for_the_same_run() {
     assert_eq!(first, again);
     assert!(lossy.keys().all(|id| !first.contains_key(id)));
     assert!(lossy.values().any(|span| span["status"]["message"] == "lost: loss"));
+}
+
+#[test]
+#[ignore = "slow: it exports more than 20 MiB"]
+fn a_large_export_has_several_requests_with_whole_traces() {
+    let folder = TestFolder::new();
+    let scenario = "schema = 2\nname = 'busy'\nduration = '20s'\nnodes = 5\nprotocol = 'raft'\n\
+                    workload.clients = [{ count = 5, rate = '200/s' }]";
+    folder.write("busy.toml", scenario);
+    let export = folder.run(&words("trace busy.toml --to otlp"));
+    check(&export, 0, &["2 requests below 20 MiB"]);
+    let trace_ids = |line: &str| BTreeSet::from_iter(spans_in(line).iter().map(|span| text(span, "traceId").to_string()));
+    let requests: Vec<BTreeSet<String>> = export.stdout.lines().map(trace_ids).collect();
+    assert_eq!(requests.len(), 2);
+    assert!(requests[0].is_disjoint(&requests[1]));
 }
 
 #[test]

@@ -212,23 +212,16 @@ fn export_spans(trace: &Trace, run_info: &RunInfo, report: &RunReport<'_>, epoch
             "note: the spans end at {end} and omit {count} events; choose a part with --from and --until\n"
         ));
     }
-    let spans = otlp::export(trace, run_info, &report.plan.settings.roles, report.outcome.digest, epoch);
-    let reason = "--to otlp: no recorded event belongs to a client's operation; --to chrome shows all events";
-    let spans = spans.ok_or_else(|| CliError::Input(reason.to_string()))?;
-    size_warning(spans.len()).iter().for_each(|warning| print_to_stderr(warning));
-    Ok(spans)
-}
-
-fn size_warning(request_bytes: usize) -> Option<String> {
-    /// The default limit that the OTLP specification recommends to servers.
-    const REQUEST_MIB_MAX: usize = 64;
-    let size_mib = request_bytes.div_ceil(1 << 20);
-    (size_mib > REQUEST_MIB_MAX).then(|| {
-        format!(
-            "warning: the request has {size_mib} MiB, and collectors may refuse more than {REQUEST_MIB_MAX} MiB; \
-             export it in parts with --from and --until\n"
-        )
-    })
+    let requests = otlp::export(trace, run_info, &report.plan.settings.roles, report.outcome.digest, epoch);
+    if requests.is_empty() {
+        let reason = "--to otlp: no recorded event belongs to a client's operation; --to chrome shows all events";
+        return Err(CliError::Input(reason.to_string()));
+    }
+    if requests.len() > 1 {
+        let (count, limit_mib) = (requests.len(), otlp::REQUEST_BYTES_MAX >> 20);
+        print_to_stderr(&format!("note: the spans need {count} requests below {limit_mib} MiB; send each line by itself\n"));
+    }
+    Ok(requests.concat())
 }
 
 fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Result<CellRun, CliError> {
@@ -240,15 +233,4 @@ fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Resu
     let cell = select_cell(&table, text)?;
     cell.note.iter().for_each(|note| print_to_stderr(&format!("note: {}\n", one_line(note))));
     CellRun::new(&table, &cell, seed).map_err(|failure| classify_failure(&failure, format!("{}: {failure}", table.name())))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_request_above_the_limit_of_otlp_gets_a_warning_with_its_size() {
-        assert_eq!(size_warning(64 << 20), None);
-        assert!(size_warning((64 << 20) + 1).is_some_and(|warning| warning.contains("has 65 MiB")));
-    }
 }

@@ -2,18 +2,20 @@
 //! saw it. Each message and each forced write is a span below the one that caused it.
 
 mod causes;
+mod requests;
 
-use crate::describe::{describe_answer, describe_content, describe_event, describe_request};
+use crate::describe::{describe_answer, describe_content, describe_event, describe_request, shorten};
 use crate::program::escape_hidden_in_json;
 use crate::{RunInfo, node_name};
 use causes::Steps;
-use quorate_engine::collections::ChunkMap;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_engine::time::SECOND;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, Roles, Time};
+pub use requests::REQUEST_BYTES_MAX;
+use requests::Requests;
 use serde_json::{Value, json};
 
 /// 2020-01-01 00:00 UTC in Unix time. OTLP cannot tell a time of 0 from a missing one.
@@ -27,6 +29,10 @@ const STATUS_ERROR: u8 = 2;
 const FLAG_SAMPLED: u8 = 1;
 
 const CONTENT_LENGTH_MAX: usize = 200;
+
+// These bound a span and its resource, so that both fit into a request even if all their characters need escapes.
+const TEXT_LENGTH_MAX: usize = 1 << 16;
+const EVENT_BYTES_MAX: usize = 1 << 20;
 
 struct Span {
     name: String,
@@ -44,41 +50,41 @@ struct Exporter<'t> {
     /// Distinguishes the ids of this export from those of others.
     key: u64,
     epoch: u32,
-    /// The spans as text, which takes far less memory than their values.
-    by_node: ChunkMap<NodeId, Vec<String>>,
 }
 
-/// Returns an `ExportTraceServiceRequest` on one line, or `None` if the trace has no event of an operation. The run starts at the
-/// Unix time `epoch`, in seconds. That time and the run's `digest` determine the ids.
-pub fn export(trace: &Trace, run_info: &RunInfo, roles: &Roles, digest: Digest, epoch: u32) -> Option<String> {
+/// Returns `ExportTraceServiceRequest`s below [`REQUEST_BYTES_MAX`], each as a line, or none if the trace has no event of an
+/// operation. The run starts at the Unix time `epoch`, in seconds. That time and the run's `digest` determine the ids.
+pub fn export(trace: &Trace, run_info: &RunInfo, roles: &Roles, digest: Digest, epoch: u32) -> Vec<String> {
     let key = mix(digest.0 as u64, epoch.into());
-    let mut exporter = Exporter { trace, steps: Steps::of(trace), key, epoch, by_node: ChunkMap::new() };
-    trace.operations.iter().for_each(|operation| exporter.add_operation(operation));
-    let resource_spans = |(node, spans): (NodeId, Vec<String>)| {
-        let (resource, spans) = (resource_json(trace, run_info, roles, node), spans.join(","));
-        format!(r#"{{"resource":{resource},"scopeSpans":[{{"scope":{{"name":"quorate"}},"spans":[{spans}]}}]}}"#)
-    };
-    let resources = exporter.by_node.into_iter().map(resource_spans).collect::<Vec<_>>().join(",");
-    (!resources.is_empty()).then(|| escape_hidden_in_json(trace, format!("{{\"resourceSpans\":[{resources}]}}\n")))
+    let exporter = Exporter { trace, steps: Steps::of(trace), key, epoch };
+    let resource_of = |node| escape_hidden_in_json(trace, resource_json(trace, run_info, roles, node).to_string());
+    let mut requests = Requests::new(REQUEST_BYTES_MAX, &resource_of);
+    for operation in &trace.operations {
+        requests.add_trace(exporter.spans_of(operation));
+    }
+    requests.finish()
 }
 
 impl Exporter<'_> {
-    fn add_operation(&mut self, operation: &TracedOperation) {
+    /// Each span as JSON, with its node.
+    fn spans_of(&self, operation: &TracedOperation) -> Vec<(NodeId, String)> {
         let tree = self.steps.tree(operation);
         let spans: Vec<Span> = tree.iter().map(|(step, _)| self.step_span(*step)).collect();
-        let Some(last_end) = spans.iter().map(|span| span.end).max() else { return };
+        let Some(last_end) = spans.iter().map(|span| span.end).max() else { return Vec::new() };
         // W3C Trace Context forbids ids of 0.
         let key = mix(self.key, operation.id.0.into()).max(1);
         let trace_id = format!("{:016x}{key:016x}", mix(key, self.key));
         let span_id = |step: Option<usize>| format!("{:016x}", mix(key, step.map_or(0, |step| step as u64 + 1)).max(1));
-        self.add_span(json!({ "traceId": trace_id, "spanId": span_id(None) }), self.root_span(operation, last_end));
+        let root_ids = json!({ "traceId": trace_id, "spanId": span_id(None) });
+        let mut texts = vec![self.span_text(root_ids, self.root_span(operation, last_end))];
         for ((step, parent), span) in tree.into_iter().zip(spans) {
             let mut fields = json!({ "traceId": trace_id, "spanId": span_id(Some(step)), "parentSpanId": span_id(parent) });
             if let Some(notes) = self.steps.notes.get(&step) {
-                fields["events"] = notes.iter().map(|note| self.event_json(&self.trace.events[*note])).collect();
+                set_events(&mut fields, notes.iter().map(|note| self.event_json(&self.trace.events[*note])));
             }
-            self.add_span(fields, span);
+            texts.push(self.span_text(fields, span));
         }
+        texts
     }
 
     /// An operation without a response ends with its last step.
@@ -118,9 +124,9 @@ impl Exporter<'_> {
         Span { name, kind: KIND_CONSUMER, node: to, start, end, attributes, error }
     }
 
-    fn add_span(&mut self, mut fields: Value, span: Span) {
+    fn span_text(&self, mut fields: Value, span: Span) -> (NodeId, String) {
         fields["flags"] = FLAG_SAMPLED.into();
-        fields["name"] = span.name.into();
+        fields["name"] = shorten(&span.name, TEXT_LENGTH_MAX).into();
         fields["kind"] = span.kind.into();
         fields["startTimeUnixNano"] = self.unix_nanos(span.start);
         fields["endTimeUnixNano"] = self.unix_nanos(span.end);
@@ -128,11 +134,11 @@ impl Exporter<'_> {
         if let Some(message) = span.error {
             fields["status"] = json!({ "code": STATUS_ERROR, "message": message });
         }
-        self.by_node.entry(span.node).or_default().push(fields.to_string());
+        (span.node, escape_hidden_in_json(self.trace, fields.to_string()))
     }
 
     fn event_json(&self, event: &TraceEvent) -> Value {
-        json!({ "timeUnixNano": self.unix_nanos(event.at), "name": describe_event(self.trace, event) })
+        json!({ "timeUnixNano": self.unix_nanos(event.at), "name": shorten(&describe_event(self.trace, event), TEXT_LENGTH_MAX) })
     }
 
     /// OTLP writes integers of 64 bits as text.
@@ -155,5 +161,35 @@ fn resource_json(trace: &Trace, run_info: &RunInfo, roles: &Roles, node: NodeId)
 }
 
 fn attributes_json(attributes: &[(&str, String)]) -> Value {
-    attributes.iter().map(|(key, value)| json!({ "key": key, "value": { "stringValue": value } })).collect()
+    let attribute =
+        |(key, value): &(&str, String)| json!({ "key": key, "value": { "stringValue": shorten(value, TEXT_LENGTH_MAX) } });
+    attributes.iter().map(attribute).collect()
+}
+
+/// Keeps the first events, and counts the others as OTLP provides.
+fn set_events(span: &mut Value, events: impl ExactSizeIterator<Item = Value>) {
+    let count = events.len();
+    let mut bytes = 0;
+    let fits = |event: &Value| {
+        bytes += event.to_string().len();
+        bytes <= EVENT_BYTES_MAX
+    };
+    let kept: Vec<Value> = events.take_while(fits).collect();
+    if kept.len() < count {
+        span["droppedEventsCount"] = (count - kept.len()).into();
+    }
+    span["events"] = kept.into();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_span_counts_the_events_that_it_drops() {
+        let mut span = json!({});
+        set_events(&mut span, std::iter::repeat_n(json!("x".repeat(EVENT_BYTES_MAX / 4)), 10));
+        assert_eq!(span["events"].as_array().map(Vec::len), Some(3));
+        assert_eq!(span["droppedEventsCount"], 7);
+    }
 }
