@@ -39,7 +39,7 @@ def executable() -> str:
     from importlib import metadata
 
     try:
-        files = metadata.files("quorate") or []
+        files = metadata.files("quorate-sim") or []
     except metadata.PackageNotFoundError:
         files = []
     packaged = (str(file.locate()) for file in files if file.name in ("quorate", "quorate.exe"))

@@ -1,7 +1,10 @@
+import argparse
 import contextlib
 import io
+import re
 import subprocess
 import unittest
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
@@ -37,12 +40,41 @@ class Order(unittest.TestCase):
             order(package("a", ("kit", None, "*")), package("kit", is_published=False))
 
 
+class Readme(unittest.TestCase):
+    def absolute(self, text: str) -> str:
+        return str(publish.with_absolute_links(text, "https://example.org/a/b", "c0ffee", publish.ROOT))
+
+    def test_links_and_pictures_point_to_the_commit(self) -> None:
+        self.assertEqual(
+            self.absolute("[`a`](docs/README.md#concepts) ![b](docs/pictures/booking.svg) [c](https://d.org) `[e](f)`"),
+            "[`a`](https://example.org/a/b/blob/c0ffee/docs/README.md#concepts) "
+            "![b](https://example.org/a/b/raw/c0ffee/docs/pictures/booking.svg) [c](https://d.org) `[e](f)`",
+        )
+
+    def test_a_dead_link_ends_the_release(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "links to docs/none.md"):
+            self.absolute("[a](docs/none.md)")
+
+    def test_no_package_has_a_relative_link(self) -> None:
+        packages = publish.publishing_order(publish.workspace_packages())
+        texts = [(Path(one["manifest_path"]).parent / one["readme"]).read_text(encoding="utf-8") for one in packages]
+        texts.append(self.absolute((publish.ROOT / "README.md").read_text(encoding="utf-8")))
+        for text in texts:
+            self.assertEqual(re.findall(r"""(?:\]\(|\]: |src=["']|href=["'])(?!https://|#)\S+""", text), [])
+
+    def test_the_address_is_that_of_a_web_page(self) -> None:
+        self.assertEqual(publish.repository_url("https://example.org/a/b.git/"), "https://example.org/a/b")
+        for wrong in ("git@example.org:a/b.git", "https://user:secret@example.org/a", 'https://example.org/"', "a/b"):
+            with self.subTest(wrong), self.assertRaises(argparse.ArgumentTypeError):
+                publish.repository_url(wrong)
+
+
 class Upload(unittest.TestCase):
     def check(self, errors: list[str], expected: list[str]) -> None:
         """Each call of Cargo fails with the next error, or succeeds if that is empty."""
         steps: list[str] = []
 
-        def cargo(command: str, *_: str) -> subprocess.CompletedProcess[str]:
+        def cargo(command: str, *_: str, **__: Path) -> subprocess.CompletedProcess[str]:
             steps.append(command)
             error = errors.pop(0)
             return subprocess.CompletedProcess([], 101 if error else 0, "", error)
@@ -53,7 +85,7 @@ class Upload(unittest.TestCase):
             contextlib.redirect_stdout(io.StringIO()),
         ):
             try:
-                publish.publish(package("a"))
+                publish.publish(package("a"), publish.ROOT)
             except SystemExit as stop:
                 steps.append(str(stop))
         self.assertEqual(steps, expected)
