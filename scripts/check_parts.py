@@ -77,6 +77,14 @@ PYTHON_3_11 = Need(
     conda("python-3.11", "python=3.11"),
     "python-3.11/bin",
 )
+# Only this one name goes on the PATH, so that python3 stays the system's.
+PYTHON_3_15 = Need(
+    "Python 3.15",
+    "python3.15 -c 'import ensurepip'",
+    conda("python-3.15", "python=3.15")
+    + ' && mkdir -p "$TOOLS/python-3.15/only" && ln -sf ../bin/python3.15 "$TOOLS/python-3.15/only"',
+    "python-3.15/only",
+)
 OLD_PYTHON = replace(
     PYTHON_3_11,
     name="Python 3.10 or 3.11",
@@ -241,9 +249,9 @@ PARTS = [
     ),
     Part(
         "python",
-        "Builds the Python wheel, and tests it in a new virtual environment.",
+        "Builds the Python wheel, and tests it in new virtual environments.",
         ["scripts/check-python --profile thorough"],
-        (VENV,),
+        (VENV, PYTHON_3_15),
     ),
     Part(
         "formats",

@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._command import Error, Source, call, call_with_status, executable, temporary_folder
-from ._result import Result
 from .actor import Actor, Fact, Metric, duration, mistake, option
 from .context import Context
 from .operations import (
@@ -121,6 +120,9 @@ def run(
     scenario: Source, *, seed: int | None = None, seeds: int | None = None, set: Overrides | None = None, **flags: Any
 ) -> dict[str, Any]:
     """Runs one seed or many. Returns the JSON report, whose `verdict` is "held", "failed" or "undecided"."""
+    # Every worker imports this module, and none needs that class.
+    from ._result import Result
+
     report = _document("run", scenario, {"seed": seed, "seeds": seeds, "set": set, **flags})
     same = {"seed": seed, "set": set} | {name: flags[name] for name in ("protocol", "allow_programs", "case") if name in flags}
     return Result._of(report, functools.cache(lambda: _diagram_of(report, scenario, same)))

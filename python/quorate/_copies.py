@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable
 from typing import Any
 
 from ._source import is_users
-from ._values import ATOMS
+from ._values import ATOMS, FROZEN_DICTS
 from .context import Context, SeededRandom
 
 try:
@@ -61,7 +61,7 @@ class Copier:
             if id(value) in self.seen:
                 return (..., self.seen[id(value)][0])
             self.seen[id(value)] = (len(self.seen), value)
-        if kind is list or kind is dict:
+        if kind is list or kind is dict or kind in FROZEN_DICTS:
             return (kind, *map(self.freeze, value if kind is list else value.items()))
         if isinstance(value, set | frozenset):
             return (kind, self.freeze_set(value), self.freeze(getattr(value, "__dict__", None)))
@@ -114,12 +114,14 @@ class Copier:
 
 def is_immutable(kind: Any) -> bool:
     is_frozen = getattr(getattr(kind, "__dataclass_params__", None), "frozen", False) and kind.__eq__ is not object.__eq__
-    return is_frozen or issubclass(kind, tuple | frozenset | range | types.MethodType)
+    return is_frozen or issubclass(kind, (tuple, frozenset, range, types.MethodType, *FROZEN_DICTS))
 
 
 def has_fixed_hash(item: Any) -> bool:
     if isinstance(item, tuple | frozenset):
         return all(map(has_fixed_hash, item))
+    if isinstance(item, FROZEN_DICTS):
+        return all(map(has_fixed_hash, item.items()))
     kind: Any = type(item)
     if item is None or kind.__hash__ is object.__hash__:
         return False

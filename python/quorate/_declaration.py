@@ -11,7 +11,7 @@ import sys
 import types
 import typing
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from ._values import is_array, is_record
@@ -56,6 +56,8 @@ def arrives_as(kind: type) -> type:
     if kind.__module__ == "numpy":
         plain = {"integer": int, "floating": float, "bool_": bool, "str_": str, "bytes_": bytes}
         return next((one for name, one in plain.items() if issubclass(kind, getattr(sys.modules["numpy"], name))), kind)
+    if issubclass(kind, Mapping) and not issubclass(kind, dict) and not is_record(kind):
+        return dict
     return list if issubclass(kind, deque | range) else bytes if kind is bytearray else kind
 
 

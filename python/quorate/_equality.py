@@ -15,10 +15,11 @@ from collections.abc import Set as AbstractSet
 from marshal import dumps
 from typing import Any
 
-from ._values import ATOMS, FORMAT, encode, flatten, is_array, is_record, name_of, path_of
+from ._values import ATOMS, FORMAT, FROZEN_DICTS, as_key, encode, flatten, is_array, is_record, name_of, path_of
 
 #: NaN is not equal to itself, except within a collection.
 REFLEXIVE = ATOMS - {float}
+PLAIN_EQUALITIES = [kind.__eq__ for kind in (dict, Mapping, *FROZEN_DICTS)]
 
 
 class Formless(Exception):
@@ -51,8 +52,10 @@ def form_of(value: Any) -> Any:
         if value != value:  # noqa: PLR0124
             raise Formless
         return value
-    if kind is tuple or kind is list or kind is set or kind is frozenset:
+    if kind is tuple or kind is list:
         return value if REFLEXIVE.issuperset(map(type, value)) else kind(map(form_of, value))
+    if kind is set or kind is frozenset:
+        return value if REFLEXIVE.issuperset(map(type, value)) else kind(map(as_key, map(form_of, value)))
     if is_record(kind):
         if kind.__eq__ is tuple.__eq__:
             return tuple(map(form_of, value))
@@ -60,12 +63,12 @@ def form_of(value: Any) -> Any:
     if isinstance(value, enum.Enum):
         return form_of(value.value) if value == value.value else tagged(kind, name_of(value))
     if isinstance(value, Mapping):
-        is_plain = kind.__eq__ in (dict.__eq__, Mapping.__eq__) or (kind is Counter and 0 not in value.values())
+        is_plain = kind.__eq__ in PLAIN_EQUALITIES or (kind is Counter and 0 not in value.values())
         if isinstance(value, OrderedDict) or not is_plain:
             raise Formless
-        return {form_of(key): form_of(item) for key, item in value.items()}
+        return {as_key(form_of(key)): form_of(item) for key, item in value.items()}
     if isinstance(value, AbstractSet):
-        return frozenset(map(form_of, value))
+        return frozenset(map(as_key, map(form_of, value)))
     if isinstance(value, ValuesView):
         return form_of(list(value))
     if isinstance(value, deque | range):

@@ -34,6 +34,12 @@ class Files:
 
     def __init__(self, access: Access) -> None:
         self.access = access
+        self.may_write_at_exit, self.is_importing = access == Access.WRITE, True
+        #: False once the names of files may contain a date that is not the real one.
+        self.trusts_names = True
+        #: The folders that the import has created, although it may not write.
+        self.extra_folders: list[str] = []
+        self.outputs_of_import: dict[int, tuple[str, int, int]] = {}
         self.streams: weakref.WeakSet[IO[Any]] = weakref.WeakSet()
         #: For each descriptor that was opened for writing: its path, its flags, and its inode at that time.
         self.outputs: dict[int, tuple[str, int, int]] = {}
@@ -44,7 +50,7 @@ class Files:
         self.folders: dict[int | None, str] = {}
         self.read_paths: set[str] = set()
         self.written_paths: set[str] = set()
-        self.real_open, self.real_os_open = builtins.open, os.open
+        self.real_open, self.real_os_open, self.real_rmdir = builtins.open, os.open, os.rmdir
         replacements: dict[str, Any] = {
             name: self.guarded(getattr(os, name)) for name in ("remove", "unlink", "rmdir", "truncate")
         }
@@ -70,7 +76,8 @@ class Files:
 
     def open_descriptor(self, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
         name = absolute(self.within(dir_fd, path))
-        is_scratch = is_called_by_tempfile() or (self.access == Access.REPEAT and not os.path.lexists(name))
+        may_create = self.access == Access.REPEAT and self.trusts_names
+        is_scratch = is_called_by_tempfile() or (may_create and not os.path.lexists(name))
         if flags & os.O_CREAT and is_scratch:
             self.own_paths.add(name)
         if dir_fd is not None or self.is_own(name) or os.path.isdir(name):
@@ -132,8 +139,15 @@ class Files:
     def make_folder(self, make: Callable[..., None], path: Any, *arguments: Any, **keywords: Any) -> None:
         if is_called_by_tempfile():
             self.own_paths.add(absolute(path))
-        if self.may_change(path) or not os.path.isdir(path):
+        if self.may_change(path):
             make(path, *arguments, **keywords)
+        elif not os.path.isdir(path) and (self.is_importing or self.trusts_names):
+            make(path, *arguments, **keywords)
+            if self.is_importing:
+                self.extra_folders.append(absolute(path))
+
+    def distrust_names(self) -> None:
+        self.trusts_names = False
 
     def flush(self) -> None:
         # A handler of logs may hold records for one of the streams.
@@ -149,6 +163,7 @@ class Files:
         while self.sinks:
             self.sinks.popitem()[1].close()
         self.read_paths, self.written_paths = set(), set()
+        self.is_importing, self.outputs_of_import = False, dict(self.outputs)
         if self.outputs:
             __import__("tempfile")
 
@@ -160,6 +175,19 @@ class Files:
             target = self.real_os_open(name, flags, 0o666) if access == Access.WRITE else self.open_sink(name, flags)
             os.dup2(target, descriptor, inheritable=False)
             os.close(target)
+
+    def begin_exit(self) -> None:
+        """The exit handlers of each import may remove what that has created. Only those of the first write anything else."""
+        self.flush()
+        self.own_paths.update(self.extra_folders)
+        self.outputs = self.outputs_of_import
+        self.begin_run(Access.WRITE if self.may_write_at_exit else Access.REHEARSE)
+
+    def remove_misdated_folders(self) -> None:
+        """Their files have gone to sinks, so they are empty."""
+        for folder in [] if self.trusts_names else reversed(self.extra_folders):
+            with contextlib.suppress(OSError):
+                self.real_rmdir(folder)
 
     def has_withheld(self) -> bool:
         """Whether a run that may not write has tried to."""

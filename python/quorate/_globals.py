@@ -15,12 +15,21 @@ from typing import Any
 
 from ._checksums import CONSTANTS
 from ._source import assignments_in
-from ._values import ATOMS, brief
+from ._values import ATOMS, FROZEN_DICTS, brief
 
 #: These are equal only to themselves, unlike 1.0 and True.
 EXACT = ATOMS - {float, bool}
 #: Their objects are annotations and declarations, or only write.
-STATELESS_MODULES = {"typing", "types", "__future__", "quorate.actor", "logging", "logging.handlers"}
+STATELESS_MODULES = {
+    "typing",
+    "types",
+    "__future__",
+    "quorate.actor",
+    "quorate._guards",
+    "logging",
+    "logging.handlers",
+    "loguru._logger",
+}
 KEEP_IN_SELF = ", which all nodes share; keep it in self, and set it in __init__ or on_start"
 OWN_GENERATOR = (
     ", and all nodes share it; use ctx.random, or set self.rng = numpy.random.default_rng(ctx.choose(2**32)) in on_start"
@@ -211,7 +220,7 @@ def variables_of(kind: type) -> Iterator[tuple[str, Any]]:
 
 
 def items_of(value: Any) -> list[Any] | None:
-    if isinstance(value, dict):
+    if isinstance(value, dict) or type(value) in FROZEN_DICTS:
         return list(value.items())
     if isinstance(value, list | set | tuple | collections.deque):
         return list(value)
@@ -236,6 +245,8 @@ def is_frozen(value: Any) -> bool:
         return True
     if isinstance(value, tuple | frozenset):
         return all(map(is_frozen, value))
+    if isinstance(value, FROZEN_DICTS):
+        return all(map(is_frozen, value.items()))
     is_record = getattr(getattr(type(value), "__dataclass_params__", None), "frozen", False)
     return is_record and all(is_frozen(getattr(value, field.name, None)) for field in dataclasses.fields(value))
 

@@ -1,67 +1,83 @@
-"""Refuses what would keep a seed from repeating: the real clock, and unseeded chance."""
+"""Replaces the functions that would keep a seed from repeating. `_clocks` and `_entropy` say which."""
 
 from __future__ import annotations
 
-import os
-import random
+import functools
 import sys
-import time
-import traceback
 from collections.abc import Callable
+from importlib.machinery import BuiltinImporter, ExtensionFileLoader
+from types import FrameType, ModuleType
 from typing import Any
-
-from .context import Refusal
-
-CLOCKS = [name + unit for name in ("time", "monotonic", "perf_counter", "process_time", "thread_time") for unit in ("", "_ns")]
-USE_CLOCKS = "reads the real clock; use ctx.wall_clock() or ctx.monotonic_clock()"
-USE_RANDOM = "does not follow the seed; use ctx.random, which has the methods of the module random"
 
 
 class Guards:
-    """Replaces the functions before the protocol is imported, because it may import them by name."""
+    """Exists before the protocol is imported, because that may import the functions by name."""
 
     def __init__(self) -> None:
         self.is_armed = False
-        for name in CLOCKS:
-            if hasattr(time, name):
-                setattr(time, name, self.guarded(getattr(time, name), f"time.{name}() {USE_CLOCKS}", is_from_protocol))
-        time.sleep = self.guarded(time.sleep, "time.sleep() waits in real time; use ctx.set_timer", is_from_protocol)
-        for name in random.__all__:
-            if not isinstance(getattr(random, name), type):
-                setattr(random, name, self.guarded(getattr(random, name), f"random.{name}() {USE_RANDOM}"))
-        entropy = self.guarded(os.urandom, f"the system's randomness (os.urandom, uuid4, secrets) {USE_RANDOM}")
-        os.urandom = random._urandom = entropy  # type: ignore[attr-defined]
-        unseeded = f"random.Random() without a seed {USE_RANDOM}"
-        random.Random.seed = self.guarded(random.Random.seed, unseeded, lambda _, seed=None, *rest: seed is None)  # type: ignore[method-assign]
+        self.of_modules: dict[str, Callable[[Any], None]] = {}
+        builtin: Any = BuiltinImporter
+        extension: Any = ExtensionFileLoader
+        builtin.exec_module = staticmethod(self.guarding(builtin.exec_module))
+        extension.exec_module = self.guarding(extension.exec_module)
 
-    def guarded(self, original: Any, problem: str, is_wrong: Callable[..., bool] = lambda *_: True) -> Any:
-        def guard(*arguments: Any, **keywords: Any) -> Any:
-            if self.is_armed and is_wrong(*arguments, *keywords.values()) and not is_outside_protocol():
-                raise Refusal(problem)
-            return original(*arguments, **keywords)
+    def guarding(self, execute: Callable[..., None]) -> Callable[..., None]:
+        def execute_and_guard(*arguments: Any) -> None:
+            execute(*arguments)
+            module = arguments[-1]
+            if guard := self.of_modules.get(module.__name__):
+                guard(module)
 
-        return guard
+        return execute_and_guard
 
-    def guard_dates(self, namespaces: list[dict[str, Any]]) -> None:
-        """The methods of `datetime` cannot be replaced, so the protocol gets a subclass. Libraries keep the class that they have."""
-        if (module := sys.modules.get("datetime")) is None:
-            return
-        original = module.datetime
-        methods = {
-            name: staticmethod(self.guarded(getattr(original, name), f"datetime.{name}() {USE_CLOCKS}"))
-            for name in ("now", "utcnow")
-        }
-        subclass = type("datetime", (original,), methods)
-        for namespace in [vars(module), *namespaces]:
-            namespace.update({name: subclass for name, value in namespace.items() if value is original})
+    def on_import(self, name: str, guard: Callable[[Any], None]) -> None:
+        """For a module in C. Importing it in advance would take time, and hide a user's file of the same name."""
+        self.of_modules[name] = guard
+        if name in sys.modules:
+            guard(sys.modules[name])
+
+    def applies(self) -> bool:
+        return self.is_armed and not is_outside_protocol()
 
 
-def is_from_protocol(*_: object) -> bool:
-    """The standard library may read the clock, as `logging` does."""
-    return sys._getframe(2).f_globals.get("__name__", "").partition(".")[0] not in sys.stdlib_module_names
+class StandIn:
+    """Behaves like a built-in function: a class that holds it does not bind it, and it is copied and pickled by its name."""
+
+    def __init__(self, module: ModuleType, name: str, guard: Callable[..., Any]) -> None:
+        self.__module__, self.__name__, self.__qualname__ = module.__name__, name, name
+        self.__wrapped__ = getattr(module, name)
+        self.call = functools.partial(guard, self.__wrapped__)
+
+    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+        return self.call(*arguments, **keywords)
+
+    def __reduce__(self) -> str:
+        return self.__name__
+
+    def __repr__(self) -> str:
+        return repr(self.__wrapped__)
+
+
+def replace(module: ModuleType, name: str, guard: Callable[..., Any]) -> None:
+    """`guard` gets the original function, and then the arguments. Not every system has every function."""
+    if hasattr(module, name) and not isinstance(getattr(module, name), StandIn):
+        setattr(module, name, StandIn(module, name, guard))
+
+
+def callers() -> list[FrameType]:
+    """Those of the function that asks. The innermost comes first."""
+    frames = []
+    frame = sys._getframe(1).f_back
+    while frame is not None:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def module_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__"))
 
 
 def is_outside_protocol() -> bool:
     """A module that a handler imports may seed its generators, as at the top of the file. So may `tempfile`, for its names."""
-    modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(sys._getframe()))
-    return any(module in ("importlib._bootstrap", "tempfile") for module in modules)
+    return any(module_of(frame) in ("importlib._bootstrap", "tempfile") for frame in callers())

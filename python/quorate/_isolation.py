@@ -10,9 +10,13 @@ import signal
 import stat
 import sys
 import threading
-from collections.abc import Container
+import warnings
+from collections.abc import Callable, Container
 from pathlib import Path
 from typing import Any, NoReturn
+
+from ._guards import module_of
+from ._source import is_users
 
 if sys.platform == "win32":
     import _winapi
@@ -36,12 +40,27 @@ class Isolation:
         self.copy_id: int | None = None
         #: The position in each file that the import has opened for reading. All copies share it.
         self.positions: dict[int, int] = {}
+        #: Whether a handler of forks may change the user's variables: in the copy, and in the original.
+        self.changes_copy = self.changes_original = False
+        if self.can_fork:
+            self.watch_fork_handlers()
         self.libc = find_libc()
         if self.libc:
             self.libc.prctl(PR_SET_PDEATHSIG, KILL)
         else:
             threading.Thread(target=self.await_command, daemon=True).start()
         self.descriptors, self.mappings, self.thread_count = open_descriptors(), shared_mappings(), count_threads()
+
+    def watch_fork_handlers(self) -> None:
+        real_register = os.register_at_fork
+
+        def register_at_fork(**handlers: Any) -> None:
+            real_register(**handlers)
+            caller = sys._getframe(1)
+            self.changes_copy |= module_of(caller).partition(".")[0] not in sys.stdlib_module_names
+            self.changes_original |= handlers.keys() != {"after_in_child"} and is_users(caller.f_code.co_filename)
+
+        os.register_at_fork = register_at_fork
 
     def await_command(self) -> NoReturn:
         """A handler that never returns would not notice that the command has been killed."""
@@ -65,6 +84,8 @@ class Isolation:
         self.positions = {descriptor: os.lseek(descriptor, 0, os.SEEK_CUR) for descriptor in added if is_input(descriptor)}
         others = [descriptor for descriptor in added if descriptor not in self.positions and not is_device(descriptor)]
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        # Python warns of a fork with threads, although those that remain here are harmless.
+        warnings.filterwarnings("ignore", category=DeprecationWarning, module=__name__)
         self.can_fork = not others and shared_mappings() <= self.mappings and not self.needs_threads()
         # The collector would write to all objects, and so copy their pages.
         gc.freeze()
@@ -77,14 +98,18 @@ class Isolation:
         pause = threading.Event()
         return all(pause.wait(seconds) or count_threads() > self.thread_count for seconds in (0, 0.002, 0.02))
 
-    def fork(self) -> bool:
-        """Returns True in the process that is to serve a run. In the original, it returns False once the copy is dismissed."""
+    def fork(self, leave: Callable[[int], NoReturn]) -> bool:
+        """Returns True in the process that is to serve a run. In the original, it returns False once the copy is dismissed.
+
+        If the copy ends otherwise, the original leaves with the same status, because the command sees only that.
+        """
         if not self.can_fork:
             return True
         for descriptor, position in self.positions.items():
             os.lseek(descriptor, position, os.SEEK_SET)
         original = os.getpid()
-        self.copy_id = self.libc.fork() if self.libc else fork_and_keep_generator()
+        # Python's own fork takes a millisecond longer, and the standard library's handlers matter only with several threads.
+        self.copy_id = self.libc.fork() if self.libc and not self.changes_copy else fork_and_keep_generator()
         if self.copy_id < 0:
             self.copy_id, self.can_fork = None, False
             return True
@@ -95,16 +120,16 @@ class Isolation:
         status = os.waitstatus_to_exitcode(os.waitpid(self.copy_id, 0)[1])
         self.copy_id = None
         if status != DISMISSED:
-            end_with_status(status)
+            leave(status)
         return False
 
     def describe_copy(self) -> tuple[int, ...]:
-        """The ids of the copy and of its parent. Empty if the original serves the run itself."""
-        return (os.getpid(), os.getppid()) if self.can_fork else ()
+        """The ids of the copy and of its parent. Empty if the original cannot make an equal copy for a further run."""
+        return (os.getpid(), os.getppid()) if self.can_fork and not self.changes_original else ()
 
 
 def find_libc() -> Any:
-    """None except on Linux. Its `fork` skips Python's handlers, which a process with one thread does not need."""
+    """None except on Linux. Its `fork` skips Python's handlers."""
     with contextlib.suppress(ImportError, OSError, AttributeError):
         if sys.platform == "linux":
             import ctypes
@@ -124,15 +149,6 @@ def fork_and_keep_generator() -> int:
         return -1
     finally:
         generator.setstate(state)
-
-
-def end_with_status(status: int) -> NoReturn:
-    """The command sees only how the original ends."""
-    if status < 0:
-        with contextlib.suppress(OSError):
-            signal.signal(-status, signal.SIG_DFL)
-        os.kill(os.getpid(), -status)
-    os._exit(status)
 
 
 def open_descriptors() -> set[int]:

@@ -9,15 +9,15 @@ import inspect
 import linecache
 import os
 import sys
-import traceback
 import types
 import zlib
 from collections.abc import Iterable
 from typing import Any
 
+from ._clocks import USE_CLOCKS
 from ._declaration import Declaration, Invalid, annotated_messages, classes_of_nodes
 from ._globals import content, fingerprint
-from ._source import is_conjunction, is_users, misleading_patterns
+from ._source import find_clock_of_numpy, is_conjunction, is_users, misleading_patterns, resolve_lazy_imports
 from ._vacuity import lacks_final_return, refuse_vacuous
 from ._values import SHAPES, warn, without_addresses
 from .actor import Actor
@@ -52,6 +52,9 @@ def load(
         methods = [inspect.unwrap(value) for value in vars(base).values() if inspect.isfunction(value) and base is not Actor]
         namespaces += [method.__globals__ for method in methods if method.__globals__.get("__name__") == base.__module__]
         files.update({method.__code__.co_filename: method.__globals__ for method in methods})
+    for file in dict.fromkeys([*files, *files_of(namespaces)]):
+        if call := find_clock_of_numpy(file):
+            raise Invalid(f"{call} {USE_CLOCKS}")
     claims = [*actor.invariants, *actor.eventually]
     refuse_vacuous(claims, namespaces)
     # This also reads the sources once for all runs.
@@ -96,6 +99,7 @@ def import_file(file: str) -> Any:
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
     # A cached bytecode file would hide an edit of the same size within the same second.
     exec(loader.source_to_code(loader.get_data(path), path), vars(module))  # noqa: S102
+    resolve_lazy_imports()
     return module
 
 
@@ -128,6 +132,7 @@ def unpickle(name: str, *, warns: bool) -> Any:
         raise Invalid(f'{name} names no file; write python = "FILE.py:CLASS", or pass the class to quorate.command as protocol=')
     data, origins = classes[name]
     content = pickle.loads(data)
+    resolve_lazy_imports()
     for text in missed_patches(origins if warns else {}):
         warn(text)
     return content
@@ -176,8 +181,14 @@ def is_passed(name: str) -> bool:
 
 def frames_of(error: BaseException) -> list[str]:
     """The innermost frames in the user's files, without the paths of the machine."""
-    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if is_users(frame.filename)]
-    lines = [f"{os.path.basename(frame.filename)}:{frame.lineno} in {frame.name}: {frame.line or ''}" for frame in frames]
+    # The module traceback would slow the start of every worker.
+    lines, entry = [], error.__traceback__
+    while entry is not None:
+        code, number = entry.tb_frame.f_code, entry.tb_lineno or 0
+        if is_users(code.co_filename):
+            source = linecache.getline(code.co_filename, number, entry.tb_frame.f_globals).strip()
+            lines.append(f"{os.path.basename(code.co_filename)}:{number} in {code.co_name}: {source}")
+        entry = entry.tb_next
     return [line.removesuffix(": ") for line in lines[-FRAMES_MAX:]]
 
 

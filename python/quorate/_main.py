@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import signal
 import sys
 
 from ._caches import Caches
+from ._clocks import Clocks
 from ._declaration import Invalid
+from ._entropy import Entropy
+from ._exit import Exit
 from ._files import Access, Files
 from ._globals import Globals
 from ._guards import Guards
@@ -27,10 +31,14 @@ def main(compiled: bytes) -> None:
     pipes, output = Pipes(), Output()
     sys.stdout = sys.stderr = output
     isolation, guards = Isolation(), Guards()
-    caches = Caches(guards)
-    folder, name, invariants_file, is_first, may_write = pipes.exchange((json.dumps(describe_installation()), compiled))
+    folder, name, invariants_file, is_first, may_write, is_compared = pipes.converse(
+        (json.dumps(describe_installation()), compiled)
+    )
     files = Files(Access.WRITE if may_write else Access.REPEAT)
     output.is_quiet = not is_first
+    Clocks(guards, files.distrust_names if is_compared else None)
+    caches, entropy, ending = Caches(guards), Entropy(guards), Exit(guards, files, output)
+    pipes.leave = ending.leave
     try:
         os.chdir(folder)
         declaration, namespaces, of_invariants = load(name, invariants_file, warns=is_first)
@@ -38,13 +46,13 @@ def main(compiled: bytes) -> None:
         variables = [(label, value) for (_, label), value in shared.variables()]
         code = checksum([], variables) if is_passed(name) else checksum(sources, [])
         description = json.dumps({**declaration.description, "files": sources, "checksum": code})
-        guards.guard_dates(namespaces)
         of_handlers = Globals(declaration.classes, [namespace for namespace in namespaces if namespace is not of_invariants])
-        worker = Worker(pipes, output, guards, files, declaration, shared, SharedState(of_handlers, caches))
+        worker = Worker(pipes, output, guards, ending, files, declaration, shared, SharedState(of_handlers, caches))
+        entropy.draw_seed = worker.draw_seed
     except Invalid as problem:
-        pipes.exchange((False, str(problem)))
+        pipes.converse((False, str(problem)))
     except BaseException as error:  # noqa: BLE001
-        pipes.exchange((False, describe_error("importing the class", error)))
+        pipes.converse((False, describe_error("importing the class", error)))
     else:
         print("".join(f"warning: {text}\n" for text in WARNINGS), end="")
         WARNINGS.clear()
@@ -52,10 +60,15 @@ def main(compiled: bytes) -> None:
         files.end_import()
         isolation.end_import(files.outputs)
         pipes.prefer_own_engine()
-        (access,) = pipes.exchange((True, description))
-        while not isolation.fork():
-            (access,) = pipes.exchange(None)
+        (access,) = pipes.converse((True, description))
+        while not isolation.fork(ending.leave):
+            (access,) = pipes.converse(None)
+        if isolation.changes_copy:
+            worker.shared_state.remember_again()
+        ending.begin_run()
         files.begin_run(Access(access))
         # An embedded worker has to notice prints, to leave the run to an ordinary one.
         output.is_quiet = access != Access.WRITE and not pipes.has_own_engine
-        worker.serve(isolation.describe_copy())
+        with contextlib.suppress(EOFError):
+            worker.serve(isolation.describe_copy())
+    ending.leave(0)

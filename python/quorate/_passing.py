@@ -16,7 +16,7 @@ from ._command import Error
 from ._declaration import Invalid, annotated_messages, classes_of_nodes, dashed
 from ._loading import CLASSES_VARIABLE
 from ._patches import Origins, Uses
-from ._source import is_users
+from ._source import is_users, resolve_lazy_imports
 from .actor import Actor
 
 
@@ -42,6 +42,7 @@ def pass_classes(flags: Mapping[str, Any], folder: str) -> tuple[dict[str, Any],
 
 
 def pickle_class(actor: type) -> tuple[bytes, Origins]:
+    resolve_lazy_imports()
     try:
         # Only this process has the names in the annotation.
         content = (actor, list(map(annotated_messages, classes_of_nodes(actor))))

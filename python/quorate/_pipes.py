@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import os
 import struct
 import sys
+from collections.abc import Callable
 from marshal import dumps, loads
-from typing import Any
+from typing import Any, NoReturn
 
 from ._values import FORMAT
 from .context import MONOTONIC_CLOCK, Context, signed_at
@@ -27,16 +29,23 @@ class Pipes:
         self.buffer = memoryview(bytearray(1 << 16))
         self.content = self.buffer[LENGTH.size :]
         self.has_own_engine = ENGINE in sys.builtin_module_names
+        self.leave: Callable[[int], NoReturn] = os._exit
+
+    def converse(self, reply: Any) -> Any:
+        """Like `exchange`, but ends the process once the command has no more requests."""
+        with contextlib.suppress(EOFError):
+            return self.exchange(reply)
+        self.leave(0)
 
     def exchange(self, reply: Any) -> Any:
-        """Sends a reply, and returns the next request."""
+        """Sends a reply, and returns the next request. Raises `EOFError` if there is none."""
         data = dumps(reply, FORMAT)
         data = LENGTH.pack(len(data)) + data
         try:
             while (count := self.write(data)) < len(data):
                 data = data[count:]
         except OSError:
-            os._exit(0)
+            raise EOFError from None
         return self.receive()
 
     def prefer_own_engine(self) -> None:
@@ -48,13 +57,17 @@ class Pipes:
         return bytes(self.content[: LENGTH.unpack_from(self.buffer)[0]])
 
     def receive(self) -> Any:
-        size = self.read_into(self.buffer) or os._exit(0)
+        size = self.read_into(self.buffer) or raise_end_of_input()
         while size < LENGTH.size or size < LENGTH.size + LENGTH.unpack_from(self.buffer)[0]:
             if size == len(self.buffer):
                 self.buffer = memoryview(bytearray(self.buffer) * 2)
                 self.content = self.buffer[LENGTH.size :]
-            size += self.read_into(self.buffer[size:]) or os._exit(0)
+            size += self.read_into(self.buffer[size:]) or raise_end_of_input()
         return loads(self.content)
+
+
+def raise_end_of_input() -> NoReturn:
+    raise EOFError
 
 
 class Output(io.TextIOBase):

@@ -15,7 +15,7 @@ from typing import Any
 from ._caches import Caches
 from ._checksums import CONSTANTS, Checksums
 from ._globals import KEEP_IN_SELF, OWN_GENERATOR, Globals, fingerprint, is_declaration, is_frozen
-from ._source import is_users
+from ._source import is_users, resolve_lazy_imports
 from ._tripwire import Tripwire
 from .context import Context, SeededRandom
 
@@ -120,6 +120,7 @@ class SharedState:
             try:
                 execute(own, module)
                 if is_users(own.path):
+                    resolve_lazy_imports()
                     namespaces.append(vars(module))
             finally:
                 depth -= 1
@@ -133,6 +134,12 @@ class SharedState:
         if namespaces:
             self.late_modules.append(Globals([], namespaces))
             self.watch_globals(self.late_modules[-1])
+        self.process = state_of_process()
+
+    def remember_again(self) -> None:
+        """What the handlers of a fork have changed is part of the state from which the run starts."""
+        self.globals.remember()
+        self.snapshots = [Snapshot(snapshot.name, snapshot.value, snapshot.owner) for snapshot in self.snapshots]
         self.process = state_of_process()
 
     def look_closer(self) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import contextlib
 import functools
 import inspect
 import linecache
@@ -35,6 +36,26 @@ def installed_in(folder: str) -> frozenset[str]:
     records = Path(folder).glob("*.dist-info/RECORD")
     lines = (line for record in records for line in record.read_text(encoding="utf-8", errors="replace").splitlines())
     return frozenset(os.path.normpath(os.path.join(folder, line.rsplit(",", 2)[0])) for line in lines)
+
+
+def resolve_lazy_imports() -> None:
+    """Those of the user's modules. A handler's first use of such a name would change a global, and import anew in each run."""
+    lazy_import = getattr(types, "LazyImportType", None)
+    seen: set[str] = set()
+    while lazy_import and (names := [name for name in sys.modules if name not in seen]):
+        seen.update(names)
+        modules = [module for module in map(sys.modules.get, names) if isinstance(module, types.ModuleType)]
+        for namespace in (vars(module) for module in modules if is_users_or_main(vars(module))):
+            for name, value in list(namespace.items()):
+                # An import that fails is an error only where the name is used.
+                with contextlib.suppress(Exception):
+                    if type(value) is lazy_import:
+                        namespace[name] = value.resolve()
+
+
+def is_users_or_main(namespace: dict[str, Any]) -> bool:
+    """The module of a notebook has no file."""
+    return namespace.get("__name__") == "__main__" or is_users(namespace.get("__file__"))
 
 
 @functools.cache
@@ -138,6 +159,17 @@ def dotted_name(node: ast.expr | None) -> tuple[str, ...]:
     if isinstance(node, ast.Attribute) and (owner := dotted_name(node.value)):
         return (*owner, node.attr)
     return (node.id,) if isinstance(node, ast.Name) else ()
+
+
+def find_clock_of_numpy(file: str) -> str | None:
+    """The place and text of a `datetime64("now")`. It reads the clock in C, where no guard sees it."""
+    if any("datetime64" in line for line in linecache.getlines(file)):
+        for node in ast.walk(tree_of(file)):
+            match node:
+                case ast.Call(func=function, args=[ast.Constant(value=str(text)), *_]) if text.lower() in ("now", "today"):
+                    if ast.unparse(function).endswith("datetime64"):
+                        return f"{os.path.basename(file)}:{node.lineno}: {ast.unparse(node)}"
+    return None
 
 
 def misleading_patterns(file: str, namespace: dict[str, Any]) -> Iterator[str]:

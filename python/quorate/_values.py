@@ -6,6 +6,7 @@ Bytes may follow its fields, for what must arrive but does not count: further at
 
 from __future__ import annotations
 
+import builtins
 import dataclasses
 import enum
 import functools
@@ -24,6 +25,8 @@ from .operations import Request
 FORMAT = 2
 
 ATOMS = frozenset({type(None), bool, int, float, str, bytes})
+#: Empty before Python 3.15.
+FROZEN_DICTS: tuple[Any, ...] = (vars(builtins)["frozendict"],) if "frozendict" in vars(builtins) else ()
 
 
 class Shape:
@@ -118,9 +121,13 @@ def build_array(parts: tuple[Any, ...]) -> Any:
 
 
 ARRAY = "numpy.ndarray values"
+FROZEN_DICT = "builtins.frozendict items"
 SHAPES = Shapes()
 PATHS: dict[type, str] = {}
-BUILDERS: dict[str, Callable[[tuple[Any, ...]], Any]] = {ARRAY: build_array}
+BUILDERS: dict[str, Callable[[tuple[Any, ...]], Any]] = {
+    ARRAY: build_array,
+    FROZEN_DICT: lambda parts: FROZEN_DICTS[0](sorted(parts[0], key=repr)),
+}
 
 
 def encode(value: Any) -> bytes:
@@ -141,16 +148,18 @@ def flatten(value: Any) -> Any:
         return value
     if shape := SHAPES[kind]:
         return shape.head + tuple(map(flatten, shape.values(value))) + shape.rest(value)
-    if kind is tuple or kind is list or kind is set or kind is frozenset:
+    if kind is tuple or kind is list:
         return kind(value if ATOMS.issuperset(map(type, value)) else map(flatten, value))
+    if kind is set or kind is frozenset:
+        return kind(value if ATOMS.issuperset(map(type, value)) else map(as_key, map(flatten, value)))
     if isinstance(value, Mapping):
-        return {flatten(key): flatten(item) for key, item in value.items()}
+        return {as_key(flatten(key)): flatten(item) for key, item in value.items()}
     if isinstance(value, enum.Enum):
         tag = f"{path_of(kind)}.{name_of(value)}".replace(" ", "_")
         BUILDERS[tag] = lambda _: value
         return (..., tag)
     if isinstance(value, AbstractSet):
-        return set(map(flatten, value))
+        return set(map(as_key, map(flatten, value)))
     if isinstance(value, deque | range | ValuesView):
         return list(map(flatten, value))
     if isinstance(value, bytearray):
@@ -163,6 +172,17 @@ def flatten(value: Any) -> Any:
     raise TypeError(
         f"{name} is no plain data; use ints, floats, texts, bytes, tuples, lists, sets, dicts, enums and dataclasses of them"
     )
+
+
+def freeze_dicts(plain: Any) -> Any:
+    """A `frozendict` within a key or an item of a set must stay hashable, and so becomes a record."""
+    if type(plain) is dict:
+        return (..., FROZEN_DICT, frozenset(map(freeze_dicts, plain.items())))
+    return tuple(map(freeze_dicts, plain)) if type(plain) is tuple else plain
+
+
+def as_key(plain: Any) -> Any:
+    return freeze_dicts(plain) if FROZEN_DICTS else plain
 
 
 def is_array(kind: type) -> bool:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import enum
 import gc
-import os
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator, ValuesView
 from marshal import loads
@@ -18,9 +17,10 @@ from . import operations
 from ._debugger import Debugger
 from ._declaration import Declaration, dashed, defines, sees_down
 from ._equality import Agreement, Published, with_value
+from ._exit import Exit
 from ._files import Access, Files
 from ._globals import KEEP_IN_SELF, Globals
-from ._guards import Guards
+from ._guards import Guards, callers
 from ._isolation import DISMISSED
 from ._loading import describe_error, frames_of
 from ._pipes import Output, Pipes
@@ -29,7 +29,7 @@ from ._sharing import SharedState
 from ._source import is_conjunction
 from ._state import convert_like, describe_fields
 from ._values import BUILDERS, WARNINGS, brief, encode, flatten, name_of, rebuild
-from .context import FIRST_DRAW, Context, Refusal, has_form
+from .context import FIRST_DRAW, FRACTIONS, Context, Refusal, has_form
 
 if TYPE_CHECKING:
     from ._copies import Copier
@@ -77,6 +77,7 @@ class Worker:
         pipes: Pipes,
         output: Output,
         guards: Guards,
+        ending: Exit,
         files: Files,
         declaration: Declaration,
         shared: Globals,
@@ -85,14 +86,14 @@ class Worker:
         """`of_handlers` is the part of `shared` that handlers can reach."""
         self.pipes, self.output, self.guards, self.files, self.declaration = pipes, output, guards, files, declaration
         self.shared, self.globals, self.shared_state = shared, of_handlers.globals, of_handlers
-        self.actor = declaration.actor
+        self.ending, self.actor = ending, declaration.actor
         self.tracks_updates = declaration.description["tracks_updates"]
         self.lists_applied = declaration.defines("applied_requests")
         self.may_keep_no_state = declaration.defines("keeps_state") or bool(declaration.roles)
         self.ctx = output.ctx = Context(declaration, self.ask)
         # Reading the attributes of `ctx` itself as a dict would slow their use.
         self.context_names = set(vars(Context(declaration, self.ask)))
-        self.debugger = Debugger(lambda: pipes.exchange([(effect.ASK_TERMINAL,)]), guards)
+        self.debugger = Debugger(lambda: self.await_answer([(effect.ASK_TERMINAL,)]), guards)
         self.judge = Judge(self.ctx, shared, self.debugger)
         #: What runs now, for the words of an exception.
         self.culprit = ""
@@ -133,7 +134,7 @@ class Worker:
             CHECK: self.check_states,
             VARIABLES: self.show_variables,
             FIELDS: self.show_fields,
-            LEAVE: lambda *_: os._exit(DISMISSED),
+            LEAVE: lambda *_: self.ending.leave(DISMISSED),
         }
         tripwire, watched = self.shared_state.tripwire, self.shared_state.tripwire.watched
         has_roles = bool(self.declaration.roles)
@@ -188,10 +189,20 @@ class Worker:
         return effect.RAISED, evidence
 
     def ask(self) -> tuple[int, bytes]:
-        answer: tuple[int, bytes] = self.pipes.exchange(self.ctx._effects)
+        answer: tuple[int, bytes] = self.await_answer(self.ctx._effects)
         if self.origin is not None:
             self.origin.answers.append(answer)
         return answer
+
+    def await_answer(self, effects: list[Any]) -> Any:
+        """An answer is a pair. The command may also dismiss a copy in the middle of a handler."""
+        answer = self.pipes.converse(effects)
+        return answer if len(answer) == 2 else self.ending.leave(DISMISSED)
+
+    def draw_seed(self) -> int:
+        """Only a handler may take from the run's randomness. A property or a copy of a node must leave the run as it is."""
+        own = (frame.f_code for frame in callers() if frame.f_globals is globals())
+        return int(self.ctx.random.random() * FRACTIONS) if next(own, None) in CALLERS_OF_HANDLERS else 0
 
     def take_notices(self, notices: list[Any]) -> None:
         for code, subject, content in notices:
@@ -459,6 +470,7 @@ class Worker:
         if self.has_checked:
             self.refuse_memory_of_invariants()
         change = self.shared_state.describe_change() or self.describe_change_of_context() or self.files.describe_memory()
+        self.ending.end_run()
         self.drop_nodes()
         if self.pipes.has_own_engine and self.files.has_withheld():
             raise Refusal("the class writes files")
@@ -527,6 +539,9 @@ class Worker:
         if change := self.globals.describe_change():
             problem = "a search visits states in the order of no run, so an invariant cannot remember them"
             raise Refusal(f"an invariant changed {change}; {problem}. Judge it with run or check")
+
+
+CALLERS_OF_HANDLERS = [one.__code__ for one in (Worker.serve, Worker.call_handler, Worker.new_actor, Worker.take_initial_state)]
 
 
 def keeps_state(actor: Any) -> bool:

@@ -228,7 +228,7 @@ class Careless(Actor):
             case "random":
                 random.randrange(3)
             case "generator":
-                random.Random()
+                random.Random().random()
             case "uuid":
                 uuid.uuid4()
             case "global":

@@ -87,8 +87,8 @@ class Seeds(WithSender):
         self.call("run", "--twice")
         self.sender("", "self.rng.integers(99)", "import numpy; self.rng = numpy.random.default_rng(ctx.choose(2**32))")
         self.call("run", "--twice")
-        self.sender("import numpy as np", "0", "np.random.default_rng()")
-        self.assertRegex(self.call("run", status=2), r"does not follow the seed.*node.py:\d+ in on_start")
+        self.sender("import numpy as np", "self.rng.integers(99)", "self.rng = np.random.default_rng()")
+        self.call("run", "--twice")
 
     def test_a_warning_of_a_run_is_printed_once(self) -> None:
         source = """

@@ -7,6 +7,7 @@ if sys.hexversion < 0x030A0000:
 # A file such as random.py in the working directory must not replace a module that the worker uses.
 sys.path[:] = [folder for folder in sys.path if folder]
 
+import gc
 import marshal
 import os
 from importlib.machinery import ModuleSpec
@@ -36,12 +37,19 @@ class Importer:
 
     def exec_module(self, module: ModuleType) -> None:
         key = (sys.hexversion, sys.flags.optimize, module.__name__)
-        if key not in self.codes:
-            self.codes[key] = marshal.dumps(compile(self.sources[module.__name__], "<quorate>", "exec"))
-        exec(marshal.loads(self.codes[key]), vars(module))  # noqa: S102
+        if key in self.codes:
+            code = marshal.loads(self.codes[key])
+        else:
+            code = compile(self.sources[module.__name__], "<quorate>", "exec")
+            self.codes[key] = marshal.dumps(code)
+        exec(code, vars(module))  # noqa: S102
 
 
+# The package's own imports leave no garbage that is worth a collection.
+gc.disable()
 importer = Importer(*marshal.loads(read(int.from_bytes(read(4), "little"))))
 sys.meta_path.insert(0, importer)
 worker = __import__("quorate._main", fromlist=["main"])
+gc.freeze()
+gc.enable()
 worker.main(marshal.dumps(importer.codes))

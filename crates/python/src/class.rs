@@ -3,6 +3,7 @@
 use crate::description::Description;
 use crate::embedded::{Installation, Pool, run_embedded};
 use crate::objects::Offer;
+use crate::process::Input;
 use crate::value::Value;
 use crate::worker::{Access, Silence, Worker, frame_of, interpreter};
 use crate::{marshal, run};
@@ -18,7 +19,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::thread;
 use std::time::Duration;
 
 const REMEDY: &str = "install Python 3.10 or later, or set QUORATE_PYTHON to its path";
@@ -29,6 +31,9 @@ pub(crate) const IMPORT_LIMIT: Duration = Duration::from_secs(60);
 const PROVISIONAL_LIMIT_MIN: Duration = Duration::from_secs(1);
 
 pub(crate) static CLASSES: Mutex<Vec<&'static Class>> = Mutex::new(Vec::new());
+
+/// The first worker of each class. Only its exit handlers may write files, so it must outlive all runs.
+static FIRST_WORKERS: Mutex<Vec<Arc<Input>>> = Mutex::new(Vec::new());
 
 /// Why a class cannot be used.
 #[derive(Debug)]
@@ -73,6 +78,19 @@ pub(crate) struct Source {
     invariants: Option<String>,
 }
 
+/// The purpose of a worker's import.
+#[derive(Clone, Copy)]
+pub(crate) enum Import {
+    /// Only this one warns of slips in the class.
+    First {
+        may_write: bool,
+    },
+    Further,
+    /// The first run is compared with that of another worker. The top of the file reads a later date here, so that the runs differ
+    /// if they depend on it.
+    Compared,
+}
+
 /// A class as a protocol.
 pub struct Loaded {
     pub protocol: &'static Protocol,
@@ -105,11 +123,28 @@ pub fn load(
         return Ok(Loaded { protocol: &known.protocol, files: &known.description.files, namesakes: Vec::new() });
     }
     let (mut worker, installation) = start_python(false, None)?;
-    let reply = source.import(&mut worker, true, may_write)?;
+    let reply = source.import(&mut worker, Import::First { may_write })?;
     let class = Class::new(name, source, reply, installation).map_err(LoadError::Class)?;
+    lock(&FIRST_WORKERS).push(worker.keep_alive());
     class.keep(worker);
     classes.push(class);
     Ok(Loaded { protocol: &class.protocol, files: &class.description.files, namesakes: class.description.namesakes() })
+}
+
+/// Ends all workers, and waits for their exit handlers. No class may be running.
+pub fn end_workers() {
+    let mut idle = Vec::new();
+    for class in lock(&CLASSES).iter() {
+        idle.append(&mut lock(&class.idle_workers));
+        idle.append(&mut lock(&class.embedded).idle);
+    }
+    thread::scope(|scope| {
+        for worker in idle {
+            // If the thread cannot start, this one drops the worker.
+            _ = thread::Builder::new().spawn_scoped(scope, move || drop(worker));
+        }
+    });
+    lock(&FIRST_WORKERS).clear();
 }
 
 fn start_python(is_silent: bool, earlier: Option<&Installation>) -> Result<(Worker, Option<Installation>), LoadError> {
@@ -140,15 +175,16 @@ pub(crate) fn description_in(reply: &[u8]) -> Result<String, LoadError> {
 }
 
 impl Source {
-    /// Gives a new worker the class, and returns its description. Only the first warns of slips in the class.
-    fn import(&self, worker: &mut Worker, is_first: bool, may_write: bool) -> Result<String, LoadError> {
+    /// Gives a new worker the class, and returns its description.
+    fn import(&self, worker: &mut Worker, import: Import) -> Result<String, LoadError> {
         let invariants = self.invariants.as_deref().map_or(Value::None, Value::text);
         let request = frame_of(&[
             &Value::text(&self.folder.to_string_lossy()),
             &Value::text(&self.class),
             &invariants,
-            &Value::Bool(is_first),
-            &Value::Bool(may_write),
+            &Value::Bool(matches!(import, Import::First { .. })),
+            &Value::Bool(matches!(import, Import::First { may_write: true })),
+            &Value::Bool(matches!(import, Import::Compared)),
         ]);
         description_in(worker.exchange(&request).map_err(import_error)?)
     }
@@ -246,11 +282,12 @@ impl Class {
     /// A new copy of an idle worker, or else of a new one. There are as many workers as there have been runs at the same time.
     pub(crate) fn take_worker(&self, access: Access) -> Result<Worker, LoadError> {
         let idle = lock(&self.idle_workers).pop();
-        idle.and_then(|worker| self.fork(worker, access).ok()).map_or_else(|| self.start_worker(false, access), Ok)
+        idle.and_then(|worker| self.fork(worker, access).ok()).map_or_else(|| self.start_worker(Import::Further, access), Ok)
     }
 
-    pub(crate) fn start_worker(&self, is_silent: bool, access: Access) -> Result<Worker, LoadError> {
-        let worker = self.import_again(start_python(is_silent, self.installation.as_ref())?.0)?;
+    pub(crate) fn start_worker(&self, import: Import, access: Access) -> Result<Worker, LoadError> {
+        let is_silent = matches!(import, Import::Compared);
+        let worker = self.import_again(start_python(is_silent, self.installation.as_ref())?.0, import)?;
         self.fork(worker, access)
     }
 
@@ -261,8 +298,8 @@ impl Class {
         Ok(worker)
     }
 
-    pub(crate) fn import_again(&self, mut worker: Worker) -> Result<Worker, LoadError> {
-        if self.source.import(&mut worker, false, false)? != self.first_reply {
+    pub(crate) fn import_again(&self, mut worker: Worker, import: Import) -> Result<Worker, LoadError> {
+        if self.source.import(&mut worker, import)? != self.first_reply {
             let problem = "the class has changed since this command first imported it; run the command again";
             return Err(LoadError::Class(problem.to_string()));
         }
@@ -270,7 +307,7 @@ impl Class {
         Ok(worker)
     }
 
-    /// The worker's copy must not be within a handler.
+    /// The worker's copy must be waiting for a request, or for the answer to a question.
     pub(crate) fn release(&self, worker: Worker) {
         if let Some(worker) = worker.dismiss_copy() {
             self.keep(worker);

@@ -1,7 +1,7 @@
-//! The process of a worker. It ends with its copy when a request takes too long, when it is dropped, and when the command ends.
+//! The process of a worker. It is killed with its copy when a request takes too long, when it is dropped, and when the command ends.
 
 use crate::class::lock;
-use std::io;
+use std::io::{self, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak, mpsc};
@@ -10,6 +10,9 @@ use std::time::Duration;
 
 /// The watchdog counts these, and not the time itself, so that suspending the command ends no handler.
 const TICK: Duration = Duration::from_millis(50);
+
+/// The time for the exit handlers of a worker whose run may hang.
+pub(crate) const SHORT_EXIT_LIMIT: Duration = Duration::from_secs(5);
 
 /// The id of each worker, with that of its copy.
 static IDS: Mutex<Vec<(u32, Option<u32>)>> = Mutex::new(Vec::new());
@@ -74,20 +77,27 @@ impl Process {
             let status = lock(&self.child).try_wait();
             match status {
                 _ if self.has_timed_out.load(Ordering::SeqCst) => return None,
-                Ok(None) => thread::sleep(Duration::from_millis(1)),
+                Ok(None) => thread::sleep(Duration::from_micros(200)),
                 Ok(Some(status)) => return Some(status.to_string()),
                 Err(error) => return Some(error.to_string()),
             }
         }
     }
 
-    fn end(&self) {
+    /// Returns whether there was a copy. The original then runs its exit handlers, and ends too.
+    fn end_copy(&self) -> bool {
         let mut child = lock(&self.child);
-        let copy = lock(&IDS).extract_if(.., |(original, _)| *original == self.id).find_map(|(_, copy)| copy);
-        // The original ends as soon as its copy has, and the id may then be reused.
-        if let (Some(copy), Ok(None)) = (copy, child.try_wait()) {
-            kill(copy);
-        }
+        let copy = lock(&IDS).iter_mut().find(|(original, _)| *original == self.id).and_then(|(_, copy)| copy.take());
+        // The original ends soon after its copy, and the id may then be reused.
+        let (Some(copy), Ok(None)) = (copy, child.try_wait()) else { return false };
+        kill(copy);
+        true
+    }
+
+    fn end(&self) {
+        self.end_copy();
+        let mut child = lock(&self.child);
+        lock(&IDS).retain(|(original, _)| *original != self.id);
         _ = child.kill();
         _ = child.wait();
     }
@@ -99,7 +109,34 @@ impl Drop for Process {
     }
 }
 
-/// Lets another thread end a worker.
+/// The standard input of a worker. Closing it asks the worker to run its exit handlers (`_exit.py`), so dropping it waits for those.
+pub(crate) struct Input {
+    /// `None` only while it is dropped.
+    pipe: Option<ChildStdin>,
+    process: Arc<Process>,
+    exit_limit: Duration,
+}
+
+impl Input {
+    pub(crate) fn new(pipe: ChildStdin, process: &Arc<Process>, exit_limit: Duration) -> Input {
+        Input { pipe: Some(pipe), process: Arc::clone(process), exit_limit }
+    }
+
+    pub(crate) fn write_all(&self, data: &[u8]) -> io::Result<()> {
+        self.pipe.as_ref().expect("the pipe is open").write_all(data)
+    }
+}
+
+impl Drop for Input {
+    fn drop(&mut self) {
+        self.pipe = None;
+        self.process.set_limit(self.exit_limit);
+        self.process.count_step();
+        self.process.await_end();
+    }
+}
+
+/// Lets another thread kill a worker.
 pub(crate) struct Handle(Weak<Process>);
 
 impl Handle {
@@ -127,7 +164,11 @@ fn watch(process: &Weak<Process>) {
         last_steps = steps;
         if ticks >= process.ticks_max.load(Ordering::Relaxed) {
             process.has_timed_out.store(true, Ordering::SeqCst);
-            return process.end();
+            if !process.end_copy() {
+                return process.end();
+            }
+            ticks = 0;
+            process.set_limit(SHORT_EXIT_LIMIT);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::abort::Abort;
 use crate::agreement::Agreement;
-use crate::class::{Class, LoadError, lock};
+use crate::class::{Class, Import, LoadError, lock};
 use crate::debugger;
 use crate::effects::{self, Effect, Question};
 use crate::elements::Elements;
@@ -329,8 +329,9 @@ impl Session {
         if self.is_trial {
             worker.set_limit(self.class.provisional_limit());
         }
-        let shadow = is_compared
-            .then(|| (started(self.class.start_worker(true, Access::Repeat)), COMPARED_REQUESTS + u64::from(self.nodes)));
+        let shadow = is_compared.then(|| {
+            (started(self.class.start_worker(Import::Compared, Access::Repeat)), COMPARED_REQUESTS + u64::from(self.nodes))
+        });
         self.link.replace(Link { worker: Some(worker), shadow, ..Link::default() });
         is_compared
     }
@@ -428,7 +429,7 @@ impl Session {
         });
         format!(
             "the protocol does not repeat: in one process {} {first}, and in another it {second}. Take time and chance only from \
-             ctx, not from numpy.random. Read no files, and do not depend on id(), or on the order of a set of objects or of tuples \
+             ctx, not from numpy.random or the top of the file. Read no files, and do not depend on id(), or on the order of a set of objects or of tuples \
              with None",
             self.event.get().2
         )

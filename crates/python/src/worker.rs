@@ -2,14 +2,15 @@
 //!
 //! After the import, the process forks a *copy* for each run, which takes over the pipes until it is dismissed (`_isolation.py`).
 
+use crate::class::IMPORT_LIMIT;
 use crate::embedded::Installation;
 use crate::marshal;
-use crate::process::{Handle, Process};
+use crate::process::{Handle, Input, Process};
 use crate::value::Value;
 use std::env;
 use std::ffi::OsString;
-use std::io::{self, BufReader, ErrorKind, Read, Write};
-use std::process::{ChildStdin, ChildStdout, Command, Stdio};
+use std::io::{self, BufReader, ErrorKind, Read};
+use std::process::{ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -18,15 +19,18 @@ macro_rules! modules {
     ($($name:literal),*) => { [$(($name, include_str!(concat!(env!("QUORATE_PACKAGE"), "/", $name, ".py")))),*] };
 }
 
-const MODULES: [(&str, &str); 30] = modules!(
+const MODULES: &[(&str, &str)] = &modules!(
     "__init__",
     "_caches",
     "_checksums",
+    "_clocks",
     "_command",
     "_copies",
     "_debugger",
     "_declaration",
+    "_entropy",
     "_equality",
+    "_exit",
     "_files",
     "_globals",
     "_guards",
@@ -62,8 +66,9 @@ pub fn round_trip_count() -> u64 {
 }
 
 pub(crate) struct Worker {
-    input: ChildStdin,
+    /// Closed before the input, so that a worker which is still writing notices its end too.
     output: BufReader<ChildStdout>,
+    input: Arc<Input>,
     process: Arc<Process>,
     frame: Vec<u8>,
     /// Whether a copy serves the run. If not, the worker is of no use after it.
@@ -117,18 +122,21 @@ impl Worker {
         let mut command = Command::new(interpreter());
         // PYTHONOPTIMIZE would remove the assertions of invariants.
         command.args(PYTHON_ARGUMENTS).env("PYTHONHASHSEED", "0").env("PYTHONUTF8", "1").env_remove("PYTHONOPTIMIZE");
+        // The machine's time zone must not decide what `datetime.fromtimestamp` returns.
+        command.env("TZ", "UTC0");
         command.stderr(if is_silent { Stdio::null() } else { Stdio::inherit() });
         if cfg!(windows) {
             // With `py` or a virtual environment, the worker's parent is only a launcher.
             command.env("QUORATE_PARENT", std::process::id().to_string());
         }
-        Worker::spawn(command)
+        Worker::spawn(command, IMPORT_LIMIT)
     }
 
-    pub(crate) fn spawn(command: Command) -> io::Result<Worker> {
+    pub(crate) fn spawn(command: Command, exit_limit: Duration) -> io::Result<Worker> {
         let (process, input, output) = Process::spawn(command)?;
         let output = BufReader::with_capacity(1 << 16, output);
-        Ok(Worker { input, output, process, frame: Vec::new(), has_copy: false, is_dismissing: false })
+        let input = Arc::new(Input::new(input, &process, exit_limit));
+        Ok(Worker { output, input, process, frame: Vec::new(), has_copy: false, is_dismissing: false })
     }
 
     /// Must be the first request. Returns `None` for a Python that cannot be embedded.
@@ -166,6 +174,11 @@ impl Worker {
         self.is_dismissing = true;
         self.input.write_all(&frame_of(&[&command, &none, &none, &none, &none, &none, &none, &none])).ok()?;
         Some(self)
+    }
+
+    /// The process does not end by itself until both the worker and the result are dropped.
+    pub(crate) fn keep_alive(&self) -> Arc<Input> {
+        Arc::clone(&self.input)
     }
 
     pub(crate) fn handle(&self) -> Handle {

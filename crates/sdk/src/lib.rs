@@ -73,7 +73,9 @@ pub fn command(registry: Registry) -> ExitCode {
 fn run_on_this_thread(registry: Registry) -> ExitCode {
     let registry = loading::programs::register(registry);
     // A panic is a bug in quorate or in a protocol, not a verdict on the scenario. Its message is already on standard error.
-    catch_unwind(AssertUnwindSafe(|| commands::run_command(&registry))).unwrap_or_else(|_| {
+    let status = catch_unwind(AssertUnwindSafe(|| commands::run_command(&registry))).unwrap_or_else(|_| {
         CliError::System("this is a bug in quorate; please report it with the command line and the scenario".to_string()).report()
-    })
+    });
+    quorate_python::class::end_workers();
+    status
 }

@@ -31,8 +31,8 @@ impl Comparison {
         self.pending.push((request.to_vec(), reply.to_vec()));
         self.pending_bytes += request.len() + reply.len();
         if self.remaining_count == 0 {
-            // This worker stays in the middle of the run, and so is of no further use.
-            drop(self.repeat_pending()?);
+            let worker = self.repeat_pending()?;
+            self.class.release(worker);
         } else if self.pending_bytes > PENDING_BYTES_MAX {
             self.worker = Some(self.repeat_pending()?);
         }

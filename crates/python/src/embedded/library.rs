@@ -86,7 +86,7 @@ thread_local! {
     static YIELDER: Cell<*const Yielder<Vec<u8>, Vec<u8>>> = const { Cell::new(null()) };
 }
 
-/// Runs Python with this command line. `engine` gets the first reply, and may then use [`call`]. The process ends when it returns.
+/// Runs Python with this command line. `engine` gets the first reply, and may then use [`call`]. Python ends when it returns.
 pub(super) fn run(library: &str, words: &[&str], engine: impl FnOnce(Vec<u8>) + 'static) -> io::Result<()> {
     assert!(API.get().is_none(), "a process has one Python");
     let api = Api::load(&CString::new(library)?).ok_or(io::ErrorKind::NotFound)?;
@@ -94,7 +94,7 @@ pub(super) fn run(library: &str, words: &[&str], engine: impl FnOnce(Vec<u8>) + 
     let coroutine = Engine::with_stack(DefaultStack::new(STACK_BYTES)?, move |yielder, first_reply| {
         YIELDER.set(std::ptr::from_ref(yielder));
         engine(first_reply);
-        YIELDER.set(null());
+        leave()
     });
     ENGINE.set(Some(Box::leak(Box::new(coroutine))));
     let words: Vec<CString> = words.iter().copied().map(CString::new).collect::<Result<_, _>>()?;
@@ -114,6 +114,13 @@ pub(super) fn call(request: &[u8]) -> Vec<u8> {
     let reply = unsafe { yielder.as_ref() }.expect("only the engine calls Python").suspend(request.to_vec());
     YIELDER.set(yielder);
     reply
+}
+
+/// Has Python run its exit handlers, and end the process. An empty request raises `EOFError`, like the end of an ordinary worker's input.
+pub(super) fn leave() -> ! {
+    loop {
+        call(&[]);
+    }
 }
 
 unsafe extern "C" fn create_module() -> Object {
@@ -167,7 +174,7 @@ pub(super) fn capture_stderr() -> io::Result<File> {
     }
 }
 
-/// Ends the process without the exit handlers of Python's libraries, as an ordinary worker does.
+/// Ends the process without any exit handlers.
 pub(super) fn exit() -> ! {
     // SAFETY: the call has no preconditions.
     unsafe { libc::_exit(0) }

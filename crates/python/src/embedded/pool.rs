@@ -1,9 +1,9 @@
 //! Starts and keeps the embedded workers of a class, and decides whether another attempt is worth its cost.
 
 use super::{Arguments, FLAG};
-use crate::class::{CLASSES, Class, IMPORT_LIMIT, LoadError, lock};
+use crate::class::{CLASSES, Class, IMPORT_LIMIT, Import, LoadError, lock};
 use crate::marshal;
-use crate::process::Handle;
+use crate::process::{Handle, SHORT_EXIT_LIMIT};
 use crate::value::Value;
 use crate::worker::Worker;
 use quorate_harness::registry::Protocol;
@@ -48,7 +48,7 @@ impl Installation {
 
 #[derive(Default)]
 pub(crate) struct Pool {
-    idle: Vec<Worker>,
+    pub(crate) idle: Vec<Worker>,
     is_closed: bool,
     failure_count: u64,
     saved_round_trips: u64,
@@ -137,7 +137,9 @@ fn start(class: &Class) -> Result<Worker, String> {
     if own.conditions != installation.conditions {
         return Err("the interpreter has other flags, limits or rights than its library would have".to_string());
     }
-    let worker = class.import_again(worker).map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)?;
+    let worker = class
+        .import_again(worker, Import::Compared)
+        .map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)?;
     worker.set_limit(class.provisional_limit());
     Ok(worker)
 }
@@ -161,5 +163,5 @@ fn spawn(class: &Class, installation: &Installation) -> std::io::Result<Worker> 
     command.arg(FLAG).arg(serde_json::to_string(&arguments)?);
     command.env_clear().envs(installation.environment.iter().cloned());
     command.stderr(Stdio::null());
-    Worker::spawn(command)
+    Worker::spawn(command, SHORT_EXIT_LIMIT)
 }

@@ -121,7 +121,7 @@ impl Output {
             self.fail("the class prints");
         }
         if self.pipe.write_all(&self.batch).is_err() {
-            library::exit();
+            library::leave();
         }
         self.batch.clear();
         self.flushed_at = Instant::now();
@@ -131,6 +131,6 @@ impl Output {
         self.batch.clear();
         append_frame(&mut self.batch, &[&[FAILED], reason.as_bytes()]);
         _ = self.pipe.write_all(&self.batch);
-        library::exit()
+        library::leave()
     }
 }
