@@ -259,7 +259,8 @@ def returns_only_true_or_none(code: types.CodeType) -> bool:
         if instruction.opname == "RETURN_CONST":
             result = instruction.argval
         elif instruction.opname == "RETURN_VALUE":
-            result = previous.argval if previous.opname == "LOAD_CONST" and not instruction.is_jump_target else ...
+            loads_constant = previous.opname in ("LOAD_CONST", "LOAD_COMMON_CONSTANT")
+            result = previous.argval if loads_constant and not instruction.is_jump_target else ...
         else:
             continue
         if result is not True and result is not None:
