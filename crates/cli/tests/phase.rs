@@ -108,7 +108,7 @@ fn a_stored_sweep_has_the_marks_however_it_was_divided() {
 fn starters_draw_the_time_of_the_fault_whose_reaction_they_measure() {
     for protocol in sample(1, ["bully", "heartbeat-detector", "multi-paxos"]) {
         let folder = TestFolder::new();
-        folder.run_line(&format!("new a --protocol {protocol} --out a.toml")).success();
+        folder.write("a.toml", folder.run(&["new", "a", "--protocol", protocol]).success());
         let scenario = folder.json(&["show", "a.toml"]);
         assert_eq!(items(&items(&scenario["faults"])[0]["at"]["uniform"]).len(), 2, "{protocol}");
     }

@@ -12,6 +12,8 @@ const CADENCES_MAX: usize = 16;
 const SIMILAR_DIVISOR: u64 = 10;
 /// The same for intervals that only the drift of a clock tells apart.
 const EQUAL_DIVISOR: u64 = 1_000;
+/// A random timeout, such as that of an election, has a few similar intervals by chance.
+const JITTERED_REPEATS_MIN: u64 = 5;
 
 /// A timer that was firing periodically when a fault was due.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -166,7 +168,11 @@ impl Cadence {
     }
 
     fn is_periodic(&self) -> bool {
-        self.repeat_count > self.break_count || self.break_count == 0 && self.first_count > 1
+        match self.exact {
+            Some(_) => self.repeat_count > self.break_count,
+            None if self.repeat_count + self.break_count == 0 => self.first_count > 1,
+            None => self.repeat_count >= JITTERED_REPEATS_MIN.max(2 * self.break_count),
+        }
     }
 }
 
@@ -193,6 +199,7 @@ mod tests {
         assert_eq!(ticks(1..8, |_| Firing::Local), []);
         assert_eq!(ticks(12..20, |_| Firing::Local), []);
         assert_eq!(found([10, 1_200].map(|at| (at, Firing::Sending))), []);
+        assert_eq!(found([600, 800, 1_010, 1_215].map(|at| (at, Firing::Sending))), []);
         assert_eq!(found([700, 760, 900, 1_000, 1_170, 1_200].map(|at| (at, Firing::Sending))), []);
     }
 }
