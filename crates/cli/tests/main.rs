@@ -19,6 +19,7 @@ mod corrections;
 mod course;
 mod data_files;
 mod defaults;
+mod distributions;
 mod editing_traces;
 mod event_tables;
 mod experiments;

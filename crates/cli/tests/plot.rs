@@ -126,7 +126,7 @@ fn impossible_figures_are_rejected_with_help() {
         (&["s", "--by", "nodes", "--x", "network.loss"], 2, "add --by protocol.gossip.fanout for one line per value"),
         (&["s", "--at", "nodes=6"], 2, "nodes has the values 4, 5"),
         (&["s", "--seeds", "3"], 2, "--seeds has no effect"),
-        (&["s", "--kind", "latency"], 2, "the figure of a sweep shows statistics"),
+        (&["s", "--kind", "latency", "--seeds", "3"], 2, "the sweep has only 2"),
         (&["empty"], 2, "no result found"),
         (&["gossip/push", "--x", "nodes"], 2, "--vary KEY=A,B,C"),
         (&["gossip/push", "--kind", "claims"], 2, "only tables"),

@@ -2,7 +2,7 @@
 
 use crate::{Unit, csv, layout};
 
-/// A title, a legend, and vertically stacked plots.
+/// A title, a legend, and plots, which are stacked unless they are [`Panel`]s.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Chart {
     /// One or two lines that state what the chart shows.
@@ -42,6 +42,25 @@ pub struct Plot {
     pub bounds: Vec<Bound>,
     /// Whether the plot has half the usual height, which suits a stack of time series.
     pub is_flat: bool,
+    /// Either all plots of a chart have this, or none.
+    pub panel: Option<Panel>,
+}
+
+/// The two texts for one thing.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Caption {
+    /// In the CSV.
+    pub name: String,
+    /// In the figure.
+    pub label: String,
+}
+
+/// The place of a plot in a grid of plots that differ in one respect, such as the size of messages.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Panel {
+    pub caption: Caption,
+    /// Plots with the same number stand side by side, and share their axes. The numbers count from 0.
+    pub axes_index: usize,
 }
 
 /// The label, unit and scale of an axis.
@@ -176,6 +195,24 @@ impl Chart {
         Chart { title, note, plots, corner_text: None, width: Width::Single, renamed: Vec::new(), caveats: Vec::new() }
     }
 
+    /// Joins charts of one kind, each as the panel with its caption. A single chart without a caption stays as it is.
+    pub fn of_panels(charts: Vec<(Caption, Chart)>) -> Chart {
+        let (_, first) = charts.first().expect("a chart has at least one panel");
+        let mut joined = Chart { plots: Vec::new(), ..first.clone() };
+        if charts.iter().any(|(_, chart)| chart.note != first.note) {
+            joined.note =
+                Vec::from_iter(charts.iter().map(|(caption, chart)| format!("{}: {}", caption.label, chart.note))).join(" ");
+        }
+        for (caption, chart) in charts {
+            if joined.caveats.is_empty() && !chart.caveats.is_empty() {
+                joined.title = chart.title;
+            }
+            joined.caveats.extend(Vec::from_iter(chart.caveats.into_iter().filter(|caveat| !joined.caveats.contains(caveat))));
+            joined.plots.extend(chart.plots.into_iter().zip(0..).map(|(plot, index)| plot.in_panel(&caption, index)));
+        }
+        joined
+    }
+
     /// Marks the title, and explains the mark in the note and in the CSV.
     pub fn add_caveats(&mut self, caveats: Vec<String>) {
         if !caveats.is_empty() {
@@ -183,6 +220,17 @@ impl Chart {
             self.note += &format!(" *\u{a0}{}.", caveats.join("; "));
             self.caveats = caveats;
         }
+    }
+
+    /// For each plot, the number of its pair of axes.
+    pub fn axes_indices(&self) -> Vec<usize> {
+        self.plots.iter().zip(0..).map(|(plot, index)| plot.panel.as_ref().map_or(index, |panel| panel.axes_index)).collect()
+    }
+
+    /// The width that suits the plots: both columns if panels stand side by side.
+    pub fn natural_width(&self) -> Width {
+        let indices = self.axes_indices();
+        if indices.iter().max().is_some_and(|last| last + 1 < indices.len()) { Width::Double } else { Width::Single }
     }
 
     /// The entries of the legend, before any is renamed.
@@ -210,7 +258,12 @@ impl Chart {
 
 impl Plot {
     pub fn new(x: Axis, y: Axis, curves: Vec<Curve>) -> Plot {
-        Plot { x, y, curves, lanes: Vec::new(), bounds: Vec::new(), is_flat: false }
+        Plot { x, y, curves, lanes: Vec::new(), bounds: Vec::new(), is_flat: false, panel: None }
+    }
+
+    /// Makes the plot a panel, unless the caption is empty.
+    pub fn in_panel(self, caption: &Caption, axes_index: usize) -> Plot {
+        Plot { panel: (!caption.name.is_empty()).then(|| Panel { caption: caption.clone(), axes_index }), ..self }
     }
 
     /// Whether categories run down the vertical axis and values along the horizontal axis, as in a horizontal bar chart.
@@ -224,6 +277,19 @@ impl Plot {
 
     pub(crate) fn points(&self) -> impl Iterator<Item = &Point> + Clone {
         self.curves.iter().flat_map(|curve| &curve.points)
+    }
+}
+
+impl Caption {
+    /// A caption with one text.
+    pub fn plain(text: &str) -> Caption {
+        Caption { name: text.to_string(), label: text.to_string() }
+    }
+
+    /// Both captions with `separator` between them. An empty one is left out.
+    pub fn join(&self, separator: &str, other: &Caption) -> Caption {
+        let join = |one: &str, other: &str| [one, other].join(if one.is_empty() || other.is_empty() { "" } else { separator });
+        Caption { name: join(&self.name, &other.name), label: join(&self.label, &other.label) }
     }
 }
 

@@ -65,8 +65,15 @@ fn format_interval(interval: Option<(f64, f64)>) -> String {
     interval.map_or(",".to_string(), |(low, high)| format!("{},{}", format_number(low), format_number(high)))
 }
 
-/// Names a panel after its axes and their units, such as "latency (s) by number of nodes".
-fn panel_name(panel: &Plot) -> String {
+fn panel_name(plot: &Plot) -> String {
+    match &plot.panel {
+        Some(panel) => format!("{}: {}", panel.caption.name, axes_name(plot)),
+        None => axes_name(plot),
+    }
+}
+
+/// Names a plot's axes and their units, such as "latency (s) by number of nodes".
+fn axes_name(panel: &Plot) -> String {
     let (measured_axis, parameter_axis) = if panel.is_horizontal() { (&panel.x, &panel.y) } else { (&panel.y, &panel.x) };
     let label_with_unit = |axis: &Axis| match (axis.unit_name(), axis.unit) {
         ("", _) => axis.label.clone(),

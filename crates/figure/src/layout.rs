@@ -18,7 +18,7 @@ const NOTE_STYLE: TextStyle = TextStyle { size: 25 * POINT / 4, colour: MUTED_CO
 
 impl Width {
     /// The width in canvas units (twentieths of a point).
-    fn in_canvas_units(self) -> i32 {
+    pub(crate) fn in_canvas_units(self) -> i32 {
         match self {
             Width::Single => 34 * 72 * POINT / 10,
             Width::Double => 7 * 72 * POINT,
@@ -27,10 +27,10 @@ impl Width {
 }
 
 /// The height of the text on a page of a paper.
-const PAGE_HEIGHT: i32 = 9 * 72 * POINT;
+pub(crate) const PAGE_HEIGHT: i32 = 9 * 72 * POINT;
 
 /// The height for each of the stacked points of a category: the usual one, and those that save space.
-const PITCHES: [i32; 4] = [6 * POINT, 4 * POINT, 3 * POINT, 2 * POINT];
+pub(crate) const PITCHES: [i32; 4] = [6 * POINT, 4 * POINT, 3 * POINT, 2 * POINT];
 
 /// Smaller text cannot be read in print.
 const SHRINK_PERCENT_MIN: i32 = 55;
@@ -39,6 +39,9 @@ const PANEL_WIDTH_MIN: i32 = 85 * POINT;
 /// Draws a figure. Returns the canvas and the height of the figure. Panels that would overflow a page stand side by side. If
 /// that is not enough, their categories continue in a second column, and then move closer together. Shrinking comes last.
 pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
+    if figure.plots.iter().any(|plot| plot.panel.is_some()) {
+        return crate::grid::draw_grid(figure);
+    }
     let mut best = draw_in_columns(figure, figure.width, 1);
     for column_count in [2, 3] {
         if best.1 > PAGE_HEIGHT {
@@ -126,7 +129,7 @@ fn draw_continued(figure: &Chart, column_count: usize, pitch: i32) -> (Canvas, i
 }
 
 /// `draw_panels` takes the top of the panels, and returns their bottom.
-fn draw_page(figure: &Chart, width: i32, draw_panels: &dyn Fn(&mut Canvas, i32) -> i32) -> (Canvas, i32) {
+pub(crate) fn draw_page(figure: &Chart, width: i32, draw_panels: &dyn Fn(&mut Canvas, i32) -> i32) -> (Canvas, i32) {
     let mut canvas = Canvas::new(width);
     let text_width = canvas.width - 2 * MARGIN;
     let mut y = MARGIN;

@@ -11,6 +11,7 @@ mod canvas;
 mod chart;
 mod columns;
 mod csv;
+mod grid;
 mod layout;
 mod legend;
 mod marks;
@@ -21,7 +22,7 @@ mod styles;
 mod text;
 pub mod wrap;
 
-pub use chart::{Axis, Basis, Bound, Chart, Curve, Lane, Mark, Plot, Point, Scale, Width};
+pub use chart::{Axis, Basis, Bound, Caption, Chart, Curve, Lane, Mark, Panel, Plot, Point, Scale, Width};
 pub use number::{Unit, format_value};
 pub use palette::NEUTRAL;
 

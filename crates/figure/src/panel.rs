@@ -9,6 +9,37 @@ use crate::palette::{GRID_COLOUR, LANE_COLOUR, MUTED_COLOUR, SHADE_COLOUR, TEXT_
 use crate::{Plot, Scale, text};
 
 const LANE_HEIGHT: i32 = 8 * POINT;
+/// The narrow plots of a grid would be too flat for their ticks.
+const GRID_PLOT_HEIGHT_MIN: i32 = 72 * POINT;
+
+fn horizontal_axis(panel: &Plot, canvas_width: i32) -> ScaledAxis {
+    let tick_count = ((canvas_width - 2 * MARGIN) / (38 * POINT)).max(3) as usize;
+    ScaledAxis::new(&panel.x, axis_values(panel, true).into_iter(), tick_count)
+}
+
+/// The labels of the horizontal and the vertical axis, with their units.
+pub(crate) fn axis_labels(panel: &Plot, canvas_width: i32) -> [String; 2] {
+    [horizontal_axis(panel, canvas_width).label, vertical_axis(panel).label]
+}
+
+/// Draws the label of a vertical axis below `top`, and returns its bottom.
+pub(crate) fn draw_y_label(canvas: &mut Canvas, label: &str, mut top: i32) -> i32 {
+    for line in text::wrap(label, TEXT_STYLE.size, canvas.width - 2 * MARGIN).iter().filter(|_| !label.is_empty()) {
+        top += LINE_HEIGHT;
+        canvas.text(line, (MARGIN, top - 2 * POINT), Anchor::Start, TEXT_STYLE);
+    }
+    top
+}
+
+/// Draws the label of a horizontal axis on the lines after `baseline`, and returns the last baseline.
+pub(crate) fn draw_x_label(canvas: &mut Canvas, label: &str, middle: i32, mut baseline: i32) -> i32 {
+    let width_max = 2 * (middle - MARGIN).min(canvas.width - MARGIN - middle);
+    for line in text::wrap(label, TEXT_STYLE.size, width_max) {
+        baseline += LINE_HEIGHT;
+        canvas.text(&line, (middle, baseline), Anchor::Middle, TEXT_STYLE);
+    }
+    baseline
+}
 
 fn vertical_axis(panel: &Plot) -> ScaledAxis {
     let tick_count = match panel.y.scale {
@@ -27,18 +58,16 @@ pub(crate) fn label_width(panel: &Plot) -> i32 {
 }
 
 /// Draws a panel below `top`, and returns the y coordinate of its bottom edge. Each stacked point of a category gets `pitch`.
+/// A grid labels the axes of its panels itself.
 pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32, label_width: i32, pitch: i32) -> i32 {
     let is_horizontal = panel.is_horizontal();
     let width = canvas.width - 2 * MARGIN;
-    let x_tick_count = (width / (38 * POINT)) as usize;
-    let x = ScaledAxis::new(&panel.x, axis_values(panel, true).into_iter(), x_tick_count);
+    let x = horizontal_axis(panel, canvas.width);
     let y = vertical_axis(panel);
     let row_names = row_names(panel, canvas.width);
-    if !y.label.is_empty() {
-        for line in text::wrap(&y.label, TEXT_STYLE.size, width) {
-            top += LINE_HEIGHT;
-            canvas.text(&line, (MARGIN, top - 2 * POINT), Anchor::Start, TEXT_STYLE);
-        }
+    let is_in_grid = panel.panel.is_some();
+    if !is_in_grid {
+        top = draw_y_label(canvas, &y.label, top);
     }
     // Half of the top tick's label extends above the axes, as do the arrows of points beyond them.
     let has_arrows = panel.points().any(|point| y.unclamped_position(point.y) > 1.001);
@@ -64,13 +93,15 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32, label_
     let height = if is_horizontal {
         row_height(panel, canvas.width, pitch) * row_names.len() as i32
     } else {
-        ((right - left) * height_percent / 100).min(160 * POINT) / if panel.is_flat { 2 } else { 1 }
+        let height_min = if is_in_grid { GRID_PLOT_HEIGHT_MIN } else { 0 };
+        ((right - left) * height_percent / 100).clamp(height_min, 160 * POINT) / if panel.is_flat { 2 } else { 1 }
     };
     let area = PlotArea { left, right, top, bottom: top + height, x, y, is_horizontal };
     draw_lanes(canvas, panel, &area, lanes_top);
     draw_axes(canvas, &area, &row_names);
     draw_data(canvas, &area, panel);
-    draw_horizontal_axis(canvas, &area)
+    let baseline = draw_horizontal_axis(canvas, &area);
+    2 * POINT + if is_in_grid { baseline } else { draw_x_label(canvas, &area.x.label, left.midpoint(right), baseline) }
 }
 
 /// The wrapped name of each category, if categories run down the vertical axis.
@@ -158,9 +189,9 @@ fn non_overlapping_labels(area: &PlotArea) -> Vec<(i32, &str)> {
     kept
 }
 
-/// Draws the ticks and labels of the horizontal axis, and returns the y coordinate of their bottom edge.
+/// Draws the ticks of the horizontal axis with their labels, and returns the lowest baseline.
 fn draw_horizontal_axis(canvas: &mut Canvas, area: &PlotArea) -> i32 {
-    let PlotArea { left, right, bottom, .. } = *area;
+    let bottom = area.bottom;
     for tick in &area.x.ticks {
         let x = area.x_at(tick.position);
         canvas.line(&[(x, bottom), (x, bottom + 2 * POINT)], TEXT_COLOUR, POINT / 2, "");
@@ -173,13 +204,7 @@ fn draw_horizontal_axis(canvas: &mut Canvas, area: &PlotArea) -> i32 {
             canvas.text(label, (x, baseline), Anchor::Middle, TEXT_STYLE);
         }
     }
-    let middle = left.midpoint(right);
-    let width_max = 2 * (middle - MARGIN).min(canvas.width - MARGIN - middle);
-    for line in text::wrap(&area.x.label, TEXT_STYLE.size, width_max) {
-        baseline += LINE_HEIGHT;
-        canvas.text(&line, (middle, baseline), Anchor::Middle, TEXT_STYLE);
-    }
-    baseline + 2 * POINT
+    baseline
 }
 
 /// Draws the category names below the axis, wrapped to the width of a category. Returns the lowest baseline.

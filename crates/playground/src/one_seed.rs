@@ -5,7 +5,7 @@ use crate::pictures::{bill_json, describe_run, synopsis_json, viewed_run};
 use crate::scenario::{Problems, Scenario};
 use quorate_engine::Time;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_lab_core::figures::{FigureKind, RunData, default_kind, draw};
+use quorate_lab_core::figures::{FigureKind, Group, RunData, default_kind, draw};
 use quorate_lab_core::why::bill::BilledRun;
 use quorate_run::report::section::{Part, Section};
 use quorate_run::report::text::{KeyMetric, Overview, Style, format_value};
@@ -77,7 +77,7 @@ pub(crate) fn figures(plan: &Plan, runs: Vec<RunData>, operation_count: usize) -
         FigureKind::Latency => vec![default, FigureKind::Availability],
         _ => vec![default, FigureKind::Latency],
     };
-    let groups = [(String::new(), runs)];
+    let groups = [Group::alone(runs)];
     kinds.into_iter().filter_map(|kind| draw(kind, plan, &groups).ok()).map(|figure| figure.to_element()).collect()
 }
 

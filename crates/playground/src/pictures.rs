@@ -78,7 +78,7 @@ pub fn default_chart(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> 
     draw_with_operation_names(plan, groups, &|seed| {
         let traced = trace_seed(plan, seed, TraceSelection { events_max: 0, ..TraceSelection::default() }).ok();
         // A program in real time does not repeat.
-        let repeated = traced.filter(|(run, _)| run.outcome.digest == groups[0].1[0].digest);
+        let repeated = traced.filter(|(run, _)| run.outcome.digest == groups[0].runs[0].digest);
         let operations = repeated.into_iter().flat_map(|(_, trace)| trace.operations);
         operations.map(|operation| format!("{}: {}", operation.to, describe_exchange(&operation))).collect()
     })

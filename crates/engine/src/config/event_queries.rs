@@ -28,6 +28,12 @@ pub enum Query {
     Sizes(Selection),
     /// For each event that has a latency, that latency.
     Latencies(Selection),
+    /// Like [`Query::Latencies`], but each selected event that never gets one is an unfinished wait.
+    Waits(Selection),
+    /// For each of `nodes`, the number of its events or their bytes.
+    Totals { events: Selection, nodes: NodeSet, is_of_bytes: bool, is_by_receiver: bool },
+    /// For each node, the bytes that it sent to other replicas. The ledger counts these anyway, so messages keep their fast path.
+    SentBytes,
     /// An event of `since` starts a stopwatch unless it is running, and the next of `events` stops it. Without `since`, only the
     /// start of the run starts it.
     First { events: Selection, since: Option<Selection> },
@@ -36,6 +42,8 @@ pub enum Query {
     /// For each acknowledged update that began in `period`, the time until `share` (numerator, denominator) of the live `replicas`
     /// held it. It counts from that beginning, or from the invocation of the update's operation.
     Spread { replicas: Option<NodeSet>, share: (u64, u64), period: Range<Time>, is_since_request: bool },
+    /// For each update that a [`Query::Spread`] would follow and each of `replicas`, the time until that replica first held it.
+    Arrivals { replicas: Option<NodeSet>, period: Range<Time>, is_since_request: bool },
     /// For each instant with an event of `since`, the time until all live `replicas` held the updates acknowledged before it.
     CatchUp { replicas: Option<NodeSet>, since: Selection },
     /// The states before the events of this instant, or at the end of the run if that is earlier.
@@ -47,11 +55,17 @@ impl Query {
         if let Query::States(at) = self { Some(*at) } else { None }
     }
 
+    /// The period in which the updates that the query follows must begin.
+    pub fn period_of_updates(&self) -> Option<&Range<Time>> {
+        if let Query::Spread { period, .. } | Query::Arrivals { period, .. } = self { Some(period) } else { None }
+    }
+
     pub fn selections(&self) -> impl Iterator<Item = &Selection> {
         let selections = match self {
             Query::Sizes(events) | Query::Latencies(events) | Query::CatchUp { since: events, .. } => [Some(events), None],
+            Query::Waits(events) | Query::Totals { events, .. } => [Some(events), None],
             Query::First { events, since } | Query::Last { events, since } => [Some(events), since.as_ref()],
-            Query::Spread { .. } | Query::States(_) => [None, None],
+            Query::Spread { .. } | Query::Arrivals { .. } | Query::SentBytes | Query::States(_) => [None, None],
         };
         selections.into_iter().flatten()
     }

@@ -452,7 +452,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         links.dead_links = crate::config::cuts::dead_links(&world.run.network, world.run.nodes);
         let end_of_run = if end == Time::NEVER { Time(world.run.duration) } else { world.now };
         world.finish_connections();
-        let event_answers = world.finish_gathering();
+        let event_answers = world.finish_gathering(end_of_run);
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
         let cost_cases = world.finish_audit();

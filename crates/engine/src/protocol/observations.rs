@@ -70,12 +70,23 @@ struct Bucket {
 
 impl Summary {
     pub(crate) fn record(&mut self, value: f64) {
+        self.record_many(value, 1);
+    }
+
+    #[inline]
+    pub(crate) fn record_many(&mut self, value: f64, count: u64) {
+        debug_assert!(count > 0, "no bucket is empty");
         // Floats without a sign are ordered like their bits. `abs` removes the sign of -0.
         let index = value.abs().to_bits() >> (f64::MANTISSA_DIGITS - 1 - BUCKET_BITS);
         let bucket = self.buckets.entry(index as u32).or_default();
-        *bucket = Bucket { count: bucket.count + 1, largest: bucket.largest.max(value.abs()) };
-        self.count += 1;
-        self.sum += value;
+        *bucket = Bucket { count: bucket.count + count, largest: bucket.largest.max(value.abs()) };
+        self.count += count;
+        self.sum += value * count as f64;
+    }
+
+    /// The largest value and the number of values of each bucket, in ascending order.
+    pub fn buckets(&self) -> impl Iterator<Item = (f64, u64)> {
+        self.buckets.values().map(|bucket| (bucket.largest, bucket.count))
     }
 
     /// Adds the values of `other`.

@@ -290,11 +290,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let follow_up = self.operations.follow_up_requests.remove(&message_number);
         self.record_first_reply(operation, &ReplyBody::Refusal);
         let round = follow_up.map_or(1, |(round, _)| round);
-        let was_open = self.operations.open.contains_key(&operation);
-        self.handle_reply(ClientReply { operation, from: to, round, body: ReplyBody::Refusal }, Chain::EMPTY);
-        let is_refused = self.operations.outcomes[operation.index()].status == OperationStatus::Refused;
-        if was_open && is_refused && cause == DropCause::Down {
+        // The observers of the operation's end need the cause, so it is noted in advance.
+        let may_end_unserved = cause == DropCause::Down && self.operations.open.contains_key(&operation);
+        if may_end_unserved {
             self.operations.refused_while_down.insert(operation);
+        }
+        self.handle_reply(ClientReply { operation, from: to, round, body: ReplyBody::Refusal }, Chain::EMPTY);
+        if may_end_unserved && self.operations.outcomes[operation.index()].status != OperationStatus::Refused {
+            self.operations.refused_while_down.remove(&operation);
         }
     }
 

@@ -22,7 +22,7 @@ pub struct Appearance {
 #[derive(Clone, PartialEq, Default, Debug)]
 #[non_exhaustive]
 pub struct AxisAppearance {
-    /// The labels of the plots from top to bottom. The horizontal axes of all plots take the first.
+    /// The labels of the plots from top to bottom, where panels with shared axes count as one. The horizontal axes of all plots take the first.
     pub labels: Vec<String>,
     pub is_logarithmic: Option<bool>,
     /// Each range applies to the axes that have its unit.
@@ -114,7 +114,8 @@ impl Appearance {
     pub fn restyle(&self, chart: &mut Chart) -> Result<(), String> {
         self.title.iter().for_each(|title| chart.title.clone_from(title));
         self.note.iter().for_each(|note| chart.note.clone_from(note));
-        let (labels, plots) = (self.y.labels.len(), chart.plots.len());
+        let axes_indices = chart.axes_indices();
+        let (labels, plots) = (self.y.labels.len(), axes_indices.iter().max().map_or(0, |last| last + 1));
         if labels > plots {
             return Err(format!(
                 "--y-label: there are {labels} labels, but the figure has only {plots}; give one for each panel"
@@ -124,7 +125,8 @@ impl Appearance {
         self.x.apply("--x", &mut x_axes)?;
         self.y.apply("--y", &mut y_axes)?;
         let x_labels = x_axes.into_iter().zip(self.x.labels.iter().cycle());
-        x_labels.chain(y_axes.into_iter().zip(&self.y.labels)).for_each(|(axis, label)| axis.label.clone_from(label));
+        let y_labels = y_axes.into_iter().zip(axes_indices).filter_map(|(axis, index)| Some((axis, self.y.labels.get(index)?)));
+        x_labels.chain(y_labels).for_each(|(axis, label)| axis.label.clone_from(label));
         let entries = chart.legend();
         for text in &self.legend {
             chart.renamed.extend(renamings(text, &entries)?);

@@ -2,33 +2,39 @@
 //! that succeed in that slice. An operation is pending until its response arrives, so an outage is visible even if every retry
 //! eventually succeeds.
 
+use super::group::{captioned_curve, panels};
 use super::run_data::{RunData, RunGroup};
-use super::{Chart, band_of_runs, fault_lane, format_seed_count, line_name};
+use super::{Chart, band_of_runs, fault_lane, format_seed_count};
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, seconds};
-use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale, Unit};
+use quorate_figure::{Axis, Mark, Plot, Point, Scale, Unit};
 use quorate_scenario::numbers::format_nanos;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::sorted;
 
 /// Draws a line for each group of runs, with the fault periods below if they are the same in all runs.
 pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
-    let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
+    let all_runs = || groups.iter().flat_map(|group| &group.runs);
     let Some(slice_length) = all_runs().map(|run| run.availability.slice_length).filter(|length| *length > 0).max() else {
         return Err("clients sent no operations, so availability is undefined; try --kind convergence".to_string());
     };
-    let series_for_group = |((name, runs), style): (&RunGroup, usize)| {
-        let points = availability_points(runs, slice_length);
-        Curve::new(line_name(name), style, Mark::Steps, points)
+    let curve = |(group, style): (&RunGroup, usize)| {
+        captioned_curve(&group.place.line, "all operations", style, Mark::Steps, availability_points(&group.runs, slice_length))
     };
-    let series = groups.iter().zip(0..).map(series_for_group).collect();
-    let faults = &all_runs().next().expect("a run with operations").faults;
-    let are_faults_equal = all_runs().all(|run| run.faults == *faults);
-    let lanes = if are_faults_equal { faults.iter().map(fault_lane).collect() } else { Vec::new() };
     let end = all_runs().map(|run| run.ended.seconds()).fold(0.0, f64::max);
     let x = Axis::new("time since the start", Unit::Seconds, Scale::Linear).with_tight_ends().including([0.0, end]);
     let y = Axis::new("pending operations that succeed", Unit::Share, Scale::Linear).including([0.0, 1.0]);
+    let (mut plots, mut are_faults_equal) = (Vec::new(), true);
+    for (caption, groups) in panels(groups) {
+        let mut plot = Plot::new(x.clone(), y.clone(), groups.iter().zip(0..).map(curve).collect());
+        let faults = &groups[0].runs[0].faults;
+        match groups.iter().flat_map(|group| &group.runs).all(|run| run.faults == *faults) {
+            true => plot.lanes = faults.iter().map(fault_lane).collect(),
+            false => are_faults_equal = false,
+        }
+        plots.push(plot.in_panel(caption, 0));
+    }
     let runs_per_group = all_runs().count() / groups.len();
     let mut note = format!("Scenario {}, {}.", plan.name, format_seed_count(runs_per_group as u64));
     if !all_runs().all(|run| run.availability.is_complete()) {
@@ -43,8 +49,9 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     if runs_per_group > 1 {
         note += " Band: 90 % of the runs.";
     }
-    let title = if lanes.is_empty() { "Availability over time" } else { "Availability during faults" };
-    Ok(Chart::new(title, note, vec![Plot { lanes, ..Plot::new(x, y, series) }]))
+    let title =
+        if plots.iter().all(|plot| plot.lanes.is_empty()) { "Availability over time" } else { "Availability during faults" };
+    Ok(Chart::new(title, note, plots))
 }
 
 /// The minimum average number of operations per slice. With fewer, the fraction would be mostly noise.

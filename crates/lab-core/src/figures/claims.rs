@@ -1,6 +1,6 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
-use super::{Chart, labels, latency, legend_entry, scale_for};
+use super::{Chart, labels, legend_entry, scale_for};
 use crate::table::{Basis, Cell, CellVerdict, RowReport, TableReport};
 use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale};
 use quorate_scenario::metrics::Unit;
@@ -89,7 +89,7 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Chart, S
             Some(format!("{percentage} in {}, {column}", row.name))
         })
     });
-    figure.note.insert_str(0, &latency::describe_omissions(&omissions.collect::<Vec<_>>()));
+    figure.note.insert_str(0, &super::describe_omissions(&omissions.collect::<Vec<_>>()));
     Ok(figure)
 }
 

@@ -1,5 +1,7 @@
 //! Plain-language labels for metrics and scenario keys, for readers of a figure who do not know quorate's identifiers.
 
+use quorate_scenario::metrics::Unit;
+
 /// Returns a plain-language label for the metric, by default from the words of its name.
 pub(super) fn metric_label(name: &str) -> String {
     let label = match name {
@@ -99,6 +101,17 @@ pub(super) fn expression_label(text: &str) -> String {
 pub(super) fn signal_label(text: &str) -> String {
     let counted = text.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|rest| !rest.contains(')'));
     expression_label(counted.unwrap_or(text)).replace(" per run", "")
+}
+
+/// The label of an axis for different quantities with one unit.
+pub(super) fn unit_label(unit: Unit, is_per_second: bool) -> &'static str {
+    match unit {
+        _ if is_per_second => "rate",
+        Unit::Seconds => "time",
+        Unit::Bytes => "size",
+        Unit::Ratio => "share",
+        Unit::Count => "number",
+    }
 }
 
 /// Whether the label of a key is a symbol, such as `r`, instead of a word.

@@ -18,10 +18,10 @@ mod claims;
 mod comparison;
 mod convergence;
 mod cost;
-mod distribution;
+pub mod distribution;
+mod group;
 mod inevitability;
 mod labels;
-mod latency;
 mod operations;
 mod over_time;
 pub mod run_data;
@@ -32,12 +32,12 @@ pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
 pub use claims::claims_figure;
 pub use comparison::comparison_figure;
 pub use cost::costs_figure;
-pub use distribution::DistributionFigure;
+pub use group::{Group, Place};
 pub use over_time::{MetricsFigure, MetricsRun};
-pub use quorate_figure::{Chart, Width, dark_page_css};
+pub use quorate_figure::{Caption, Chart, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
 pub use sweep::{
-    SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable, describe_point, expected_measure, name_point,
+    SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable, describe_point, expected_measure, place_points,
 };
 
 use quorate_engine::Time;
@@ -49,6 +49,10 @@ use quorate_scenario::statistics::Quantile;
 
 /// The metric that is 1 in a run whose backlog grows.
 const OVERLOADED_METRIC: &str = Overloaded::METRIC;
+/// The number of dash patterns, which tell measures apart.
+const MEASURES_MAX: usize = 5;
+/// A note names at most this many points or cells.
+const PLACES_LISTED_MAX: usize = 3;
 
 /// Creates an empty series whose only purpose is to explain a mark in the legend.
 fn legend_entry(name: &str, mark: Mark) -> Curve {
@@ -77,9 +81,22 @@ fn band_of_runs(sorted: &[f64]) -> (f64, f64) {
     (quantile("05"), quantile("95"))
 }
 
-/// Returns the legend text for a group's line. `group` is empty if the figure has only one group.
-fn line_name(group: &str) -> String {
-    if group.is_empty() { "all operations".to_string() } else { group.to_string() }
+fn check_measure_count(count: usize) -> Result<(), String> {
+    if count > MEASURES_MAX {
+        return Err(format!("--y: the figure would have {count} measures, but the limit is {MEASURES_MAX}"));
+    }
+    Ok(())
+}
+
+/// Returns the start of a figure's note: the places at which latencies omit many operations. It is empty if there are none.
+fn describe_omissions(places: &[String]) -> String {
+    if places.is_empty() { String::new() } else { format!("Latency excludes unanswered operations: {}. ", list_places(places)) }
+}
+
+fn list_places(places: &[String]) -> String {
+    let listed = &places[..places.len().min(PLACES_LISTED_MAX)];
+    let more = if places.len() > listed.len() { format!("; and {} more", places.len() - listed.len()) } else { String::new() };
+    listed.join("; ") + &more
 }
 
 fn format_seed_count(count: u64) -> String {

@@ -1,12 +1,13 @@
 //! Plots metrics over time, one panel each, with the faults and with the thresholds and firings of alerts.
 
+use super::group::{captioned_curve, panels};
 use super::labels::signal_label;
-use super::{band_of_runs, fault_lane, format_seed_count};
+use super::{Group, band_of_runs, fault_lane, format_seed_count};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, Point, Scale, Unit};
+use quorate_figure::{Axis, Bound, Caption, Chart, Curve, Lane, Mark, Plot, Point, Scale, Unit};
 use quorate_run::run::RunReport;
+use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
 use quorate_scenario::plan::{Plan, PlanScope};
 use quorate_scenario::statistics::{Quantile, sorted};
@@ -31,7 +32,6 @@ struct MetricPanel {
 
 /// The data of one run for a [`MetricsFigure`].
 pub struct MetricsRun {
-    pub digest: Digest,
     /// The end of each interval.
     times: Vec<Time>,
     faults: Vec<Lane>,
@@ -58,7 +58,7 @@ impl MetricsFigure {
         let parser = SignalParser { scope: scope.scope(), defined: metrics };
         let find = |text: &str| MetricPanel::find(text.trim(), &parser, &alerts);
         let panels = if !chosen.is_empty() {
-            chosen.iter().map(String::as_str).map(find).collect::<Result<_, _>>()?
+            chosen.iter().flat_map(|list| split_list(list)).map(find).collect::<Result<_, _>>()?
         } else if alerts.is_empty() && parser.defined.is_empty() {
             DEFAULT_METRICS.into_iter().map(find).collect::<Result<_, _>>()?
         } else {
@@ -71,7 +71,6 @@ impl MetricsFigure {
     pub fn measure(&self, report: &RunReport<'_>) -> MetricsRun {
         let run = report.sampled();
         MetricsRun {
-            digest: report.outcome.digest,
             times: run.samples().iter().map(|sample| sample.until).collect(),
             faults: run.faults().iter().map(fault_lane).collect(),
             panels: self.panels.iter().map(|panel| panel.measure(run, self.interval)).collect(),
@@ -87,25 +86,30 @@ impl MetricsFigure {
     ///
     /// # Errors
     /// Fails if a chosen metric has no value, or if no metric has one.
-    pub fn draw(&self, groups: &[(String, Vec<MetricsRun>)]) -> Result<Chart, String> {
-        let runs: Vec<&MetricsRun> = groups.iter().flat_map(|(_, runs)| runs).collect();
+    pub fn draw(&self, groups: &[Group<Vec<MetricsRun>>]) -> Result<Chart, String> {
+        let runs = runs_of(groups);
+        let end = runs.iter().filter_map(|run| run.times.last()).max().map(|end| end.seconds());
         let (mut plots, mut line_names, mut empty) = (Vec::new(), Vec::new(), Vec::new());
         for (index, panel) in self.panels.iter().enumerate() {
-            match curves(groups, index, &mut line_names) {
-                curves if curves.is_empty() => empty.push(panel.label.as_str()),
-                curves => plots.push(panel.plot(curves, &runs, index)),
+            let axes_index = index - empty.len();
+            let row = Vec::from_iter(panels(groups).map(|(caption, groups)| {
+                panel.plot(curves(groups, index, &mut line_names), &runs_of(groups), index, end).in_panel(caption, axes_index)
+            }));
+            match row.iter().all(|plot| plot.curves.is_empty()) {
+                true => empty.push(panel.label.as_str()),
+                false => plots.extend(row),
             }
         }
         if plots.is_empty() || (self.is_chosen && !empty.is_empty()) {
             return Err(format!("no interval has a value of {}; choose other metrics or roles with --y", empty.join(", ")));
         }
-        let seeds = groups[0].1.len() as u64;
+        let seeds = groups[0].runs.len() as u64;
         let mut note = format!("Scenario {}, {}", self.scenario, format_seed_count(seeds));
         if runs.iter().all(|run| run.times.first() == Some(&Time(self.interval))) {
             note += &format!(", intervals of {}", format_duration(self.interval));
         }
         note += if seeds > 1 { ". Line: median. Band: 90 % of the runs." } else { "." };
-        if common_faults(&runs).is_none() {
+        if panels(groups).any(|(_, groups)| common_faults(&runs_of(groups)).is_none()) {
             note += " Faults are not shown: they differ between runs.";
         }
         if !empty.is_empty() {
@@ -151,9 +155,9 @@ impl MetricPanel {
         }
     }
 
-    fn plot(&self, curves: Vec<Curve>, runs: &[&MetricsRun], index: usize) -> Plot {
+    fn plot(&self, curves: Vec<Curve>, runs: &[&MetricsRun], index: usize, end: Option<f64>) -> Plot {
         let mut x = Axis::new("time", Unit::Seconds, Scale::Linear);
-        x.limits = [Some(0.0), runs.iter().filter_map(|run| run.times.last()).max().map(|end| end.seconds())];
+        x.limits = [Some(0.0), end];
         let mut y = Axis::new(&self.label, self.signal.unit.into(), Scale::Linear).including([0.0]);
         (y.per_second, y.is_measured) = (self.signal.is_per_second.then_some(""), true);
         let mut plot = Plot::new(x, y, curves);
@@ -168,20 +172,20 @@ impl MetricPanel {
     }
 }
 
+fn runs_of(groups: &[Group<Vec<MetricsRun>>]) -> Vec<&MetricsRun> {
+    groups.iter().flat_map(|group| &group.runs).collect()
+}
+
 fn common_faults(runs: &[&MetricsRun]) -> Option<Vec<Lane>> {
     runs.iter().all(|run| run.faults == runs[0].faults).then(|| runs[0].faults.clone())
 }
 
 /// The curves of a panel. A line's position in `line_names` is its style in all panels.
-fn curves(groups: &[(String, Vec<MetricsRun>)], panel: usize, line_names: &mut Vec<String>) -> Vec<Curve> {
+fn curves(groups: &[Group<Vec<MetricsRun>>], panel: usize, line_names: &mut Vec<Caption>) -> Vec<Curve> {
     let mut curves = Vec::new();
-    for (group, runs) in groups {
+    for Group { place, runs } in groups {
         for role in runs.iter().flat_map(|run| run.panels[panel].lines.keys()).collect::<ChunkSet<_>>() {
-            let name = match (group.as_str(), role.as_str()) {
-                ("", "") => "all".to_string(),
-                ("", name) | (name, "") => name.to_string(),
-                _ => format!("{role}, {group}"),
-            };
+            let name = Caption::plain(role).join(", ", &place.line);
             let style = line_names.iter().position(|other| *other == name).unwrap_or_else(|| {
                 line_names.push(name.clone());
                 line_names.len() - 1
@@ -189,7 +193,7 @@ fn curves(groups: &[(String, Vec<MetricsRun>)], panel: usize, line_names: &mut V
             // Intervals without a value interrupt the line.
             for piece in points(runs, panel, role).split(Option::is_none).filter(|piece| !piece.is_empty()) {
                 let mark = if piece.len() == 1 { Mark::Dots } else { Mark::Band };
-                curves.push(Curve::new(name.clone(), style, mark, piece.iter().flatten().copied().collect()));
+                curves.push(captioned_curve(&name, "all", style, mark, piece.iter().flatten().copied().collect()));
             }
         }
     }

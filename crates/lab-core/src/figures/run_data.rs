@@ -1,32 +1,41 @@
 //! Extracts the data that figures need from a run. The extract is small enough to keep thousands of runs in memory.
 
 use super::availability::Availability;
+use super::distribution::{DistributionFigure, Reading, RunReadings, Samples, Shape, Variable};
 use super::operations::{self, Operation, few_operations};
-use super::{Chart, availability, convergence, latency};
-use quorate_engine::outcome::Digest;
+use super::{Chart, Group, availability, convergence};
+use quorate_engine::convergence::{SpreadStep, UpdateCoverage};
+use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::time::{Nanos, Time};
-use quorate_run::report::access::OperationCounts;
 use quorate_run::report::text::curve;
 use quorate_run::run::{RunReport, latencies};
+use quorate_scenario::events::has_unseen_updates;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics::Trait;
 use quorate_scenario::monitoring::fault_periods::{FaultPeriods, fault_periods};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::Latencies;
 
+/// With fewer operations, their latencies say little.
+const OPERATIONS_MIN: u64 = 20;
+/// With fewer steps, a spread is no curve.
+const SPREAD_STEPS_MIN: usize = 10;
+
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunData {
     pub digest: Digest,
     pub(super) seed: u64,
     pub(super) ended: Time,
+    pub(super) node_count: u32,
+    /// `None` if the run has no update, or has not seen it arrive.
     pub(super) spread: Option<Spread>,
+    /// Whether the spread of an update is what the run is about.
+    is_about_spread: bool,
     /// Whether the replicas expose their state to the simulator, so that it can detect convergence.
     pub(super) has_replicated_state: bool,
     /// The time from the last update until all replicas agreed and stayed in agreement.
     pub(super) convergence_time: Option<Nanos>,
     pub(super) latencies: Latencies,
-    /// The number of operations that `latencies` omits.
-    pub(super) unanswered_count: u64,
     pub(super) is_overloaded: bool,
     pub(super) availability: Availability,
     /// Empty if the run has many operations.
@@ -34,25 +43,32 @@ pub struct RunData {
     pub(super) faults: FaultPeriods,
 }
 
-/// The name and the runs of one line in a figure. The name is empty if the figure has only one group.
-pub type RunGroup = (String, Vec<RunData>);
+pub type RunGroup = Group<Vec<RunData>>;
 
 /// The progress of one update through the replicas.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Spread {
     pub(super) updated_at: Time,
-    /// The time between two counts of the replicas that hold the update.
-    pub(super) round: Nanos,
-    /// `(time since the update, count)` for each count that differs from the one before.
-    pub(super) holders: Vec<(Nanos, u32)>,
+    /// Times since the update, in ascending order, each with the share of the live replicas that held it from then on.
+    pub(super) shares: Vec<(Nanos, f64)>,
 }
 
 impl Spread {
-    /// The number of holders `at` ns after the update: exact at the end of a round, and linear in between.
-    pub(super) fn holders_at(&self, at: Nanos) -> f64 {
-        let counted = |at: Nanos| f64::from(self.holders[self.holders.partition_point(|(since, _)| *since <= at) - 1].1);
-        let (before, after) = (counted(at), counted(at.next_multiple_of(self.round)));
-        before + (after - before) * (at % self.round) as f64 / self.round as f64
+    fn of(outcome: &Outcome) -> Option<Spread> {
+        let (updates, curves) = (&outcome.convergence.updates, &outcome.convergence.recent_spreads);
+        let recent = &updates[updates.len().checked_sub(curves.len())?..];
+        let update = curve::update_to_show(recent).filter(|_| !has_unseen_updates(outcome))?;
+        let steps = &curves[recent.iter().position(|other| other.update == update.update)?];
+        let share =
+            |step: &SpreadStep| (step.at.since(update.at), f64::from(step.holder_count) / f64::from(step.live_count.max(1)));
+        let mut shares = Vec::from_iter(steps.iter().map(share));
+        shares.dedup_by_key(|(_, share)| *share);
+        Some(Spread { updated_at: update.at, shares })
+    }
+
+    /// The share of the live replicas that hold the update `at` ns after it.
+    pub(super) fn share_at(&self, at: Nanos) -> f64 {
+        self.shares[..self.shares.partition_point(|(since, _)| *since <= at)].last().map_or(0.0, |(_, share)| *share)
     }
 }
 
@@ -62,8 +78,6 @@ pub enum FigureKind {
     Convergence,
     /// The cumulative distribution of the latencies of all operations.
     Latency,
-    /// The latency of operations by percentile.
-    Percentiles,
     /// The fraction of operations that are answered over time, together with the faults.
     Availability,
 }
@@ -72,32 +86,25 @@ impl RunData {
     pub fn of(report: &RunReport<'_>) -> RunData {
         let outcome = &report.outcome;
         let convergence = &outcome.convergence;
-        let round = report.plan.round_length(report.seed);
-        let update = curve::update_to_show(convergence).filter(|update| !update.by_round.is_empty());
-        let spread = update.map(|update| {
-            let mut holders: Vec<(Nanos, u32)> = (0..).map(|index| round * index).zip(update.by_round.iter().copied()).collect();
-            holders.dedup_by_key(|(_, count)| *count);
-            Spread { updated_at: update.at, round, holders }
-        });
+        let (spread, latencies) = (Spread::of(outcome), latencies(outcome));
+        let changes_by_round = |update: &UpdateCoverage| update.by_round.chunk_by(u32::eq).count();
+        let takes_rounds = curve::update_to_show(&convergence.updates).is_some_and(|update| changes_by_round(update) > 2);
+        let is_long = |spread: &Spread| spread.shares.len() >= SPREAD_STEPS_MIN && latencies.count() < OPERATIONS_MIN;
         RunData {
             digest: outcome.digest,
             seed: report.seed,
             ended: outcome.ended,
+            node_count: report.plan.nodes,
+            is_about_spread: spread.as_ref().is_some_and(|spread| takes_rounds || is_long(spread)),
             spread,
             has_replicated_state: convergence.replicated,
             convergence_time: convergence.time,
-            latencies: latencies(outcome),
-            unanswered_count: OperationCounts::of(&outcome.operations).unknown,
+            latencies,
             is_overloaded: report.metric(super::OVERLOADED_METRIC) == Some(1.0),
             availability: Availability::of(outcome, report.plan.duration),
             operations: few_operations(outcome),
             faults: fault_periods(outcome, outcome.ended),
         }
-    }
-
-    /// Whether the update took several rounds to spread, so that there is a curve to draw.
-    pub(super) fn has_gradual_spread(&self) -> bool {
-        self.spread.as_ref().is_some_and(|spread| spread.holders.len() > 2)
     }
 }
 
@@ -108,10 +115,27 @@ impl RunData {
 pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     match kind {
         FigureKind::Convergence => convergence::draw(plan, groups),
-        FigureKind::Latency => latency::draw_distribution(plan, groups),
-        FigureKind::Percentiles => latency::draw_percentiles(plan, groups),
+        FigureKind::Latency => draw_latencies(plan, groups),
         FigureKind::Availability => availability::draw(plan, groups),
     }
+}
+
+fn draw_latencies(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
+    let figure = DistributionFigure {
+        shape: Shape::Cumulative,
+        scenario: plan.name.clone(),
+        variables: vec![Variable::of_operations()],
+        has_panel_for_each_measure: false,
+    };
+    let pool = |Group { place, runs }: &RunGroup| {
+        let mut samples = Samples::default();
+        for RunData { latencies, is_overloaded, .. } in runs {
+            let readings = vec![Reading::WithinRun(latencies.clone())];
+            figure.add_run(&mut samples, RunReadings { readings, is_overloaded: *is_overloaded });
+        }
+        Group { place: place.clone(), runs: samples }
+    };
+    figure.draw(&Vec::from_iter(groups.iter().map(pool)))
 }
 
 /// Draws the figure of [`default_kind`], unless a single run's availability would say nothing: then it draws each operation if
@@ -121,8 +145,8 @@ pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Chart,
 /// # Errors
 /// Fails if the runs have neither operations nor updates.
 pub fn draw_with_operation_names(plan: &Plan, groups: &[RunGroup], names: &dyn Fn(u64) -> Vec<String>) -> Result<Chart, String> {
-    let kind = default_kind(plan, &groups[0].1);
-    let kind = match (groups, &groups[0].1[..], kind) {
+    let kind = default_kind(plan, &groups[0].runs);
+    let kind = match (groups, &groups[0].runs[..], kind) {
         ([_], [run], FigureKind::Availability) if !run.operations.is_empty() => return Ok(operations::draw(plan, run, names)),
         ([_], [run], FigureKind::Availability) if run.faults.is_empty() && run.availability.is_complete() => FigureKind::Latency,
         _ => kind,
@@ -131,12 +155,12 @@ pub fn draw_with_operation_names(plan: &Plan, groups: &[RunGroup], names: &dyn F
 }
 
 /// Chooses the default figure. For several runs, uses the first expectation about convergence or latency. For one run, shows
-/// convergence if an update spread over several rounds and the run had few operations or no faults; otherwise shows availability.
+/// convergence if an update spread gradually and the run had few operations or no faults; otherwise shows availability.
 pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
     let answered_max = runs.iter().map(|run| run.latencies.count()).max().unwrap_or(0);
-    let has_gradual_spread = runs.iter().any(RunData::has_gradual_spread);
+    let has_gradual_spread = runs.iter().any(|run| run.is_about_spread);
     if let [run] = runs {
-        let shows_convergence = has_gradual_spread && (answered_max < 20 || run.faults.is_empty());
+        let shows_convergence = has_gradual_spread && (answered_max < OPERATIONS_MIN || run.faults.is_empty());
         return if shows_convergence { FigureKind::Convergence } else { FigureKind::Availability };
     }
     let mut metrics = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());

@@ -18,7 +18,8 @@ mod values;
 mod verdicts;
 
 pub use chart::SweepChart;
-pub use keys::{describe_point, name_point};
+pub use keys::describe_point;
+pub use layout::place_points;
 pub use measure::SweepMeasure;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use quorate_scenario::statistics::LatencyScope;
@@ -38,6 +39,20 @@ pub struct SweepFigureOptions {
     pub by: Vec<String>,
     /// Keys that are fixed to one value: `key=value`.
     pub at: Vec<String>,
+    /// The figure has a separate panel for each combination of values of these keys. The word `measure` stands for the measures.
+    pub panel: Vec<String>,
+}
+
+impl SweepFigureOptions {
+    const MEASURE: &str = "measure";
+
+    pub fn has_panel_for_each_measure(&self) -> bool {
+        self.panel.iter().any(|key| key == Self::MEASURE)
+    }
+
+    pub fn panel_keys(&self) -> impl Iterator<Item = &String> {
+        self.panel.iter().filter(|key| *key != Self::MEASURE)
+    }
 }
 
 /// Returns the default for `--y`: the first metric that has an expectation.

@@ -10,7 +10,7 @@ use quorate_engine::omissions::Limit;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::intern;
-use quorate_scenario::events::{EventMeasure, EventStatistic, Missing};
+use quorate_scenario::events::{DistributionSource, EventMeasure, EventStatistic, Missing};
 use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, Statistic, VerdictStatus};
 use quorate_scenario::omissions::Omission;
 use quorate_scenario::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
@@ -29,10 +29,14 @@ pub(super) struct EventMeasures<'p> {
 impl<'p> EventMeasures<'p> {
     pub(super) fn of(plan: &'p Plan) -> EventMeasures<'p> {
         let measures: Vec<_> = plan.slices.iter().filter_map(|slice| plan.event_measure(slice)?.ok()).collect();
+        let of_distributions = plan.distributions.iter().filter_map(|distribution| match distribution.source(plan).ok()? {
+            DistributionSource::Query(query) => Some(query),
+            DistributionSource::Operations(_) => None,
+        });
         let mut queries = Vec::new();
-        for measure in &measures {
-            if !queries.contains(&measure.query) {
-                queries.push(measure.query.clone());
+        for query in measures.iter().map(|measure| measure.query.clone()).chain(of_distributions) {
+            if !queries.contains(&query) {
+                queries.push(query);
             }
         }
         if back_to_normal::is_named(plan) {

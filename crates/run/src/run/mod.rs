@@ -14,6 +14,7 @@ pub(crate) mod check_tally;
 
 mod cut_short;
 pub mod diagnosis;
+mod distributions;
 pub(crate) mod event_measures;
 mod expected_checks;
 mod explanation;

@@ -27,7 +27,7 @@ pub fn reservations(report: &RunSummary<'_>) -> Vec<String> {
             has_constant_time |= values.min == values.max && metric.unit == Unit::Seconds;
             let query = report.plan.event_measure(&metric).and_then(Result::ok).map(|measure| measure.query);
             let unanswered = report.summary_of("ops.unknown").map_or(0, |unknown| unknown.max as u64);
-            if unanswered > 0 && matches!(query, Some(Query::Spread { .. })) {
+            if unanswered > 0 && query.as_ref().and_then(Query::period_of_updates).is_some() {
                 let operations = count_with_noun(unanswered, "operation");
                 notes.push(format!("{} counts only acknowledged updates, and a run left {operations} unanswered", metric.name));
             }

@@ -21,6 +21,7 @@ pub const FUNCTIONS: &[&str] = &[
     "first",
     "last",
     "spread",
+    "arrival",
     "catch_up",
     "state",
 ];
@@ -47,12 +48,12 @@ pub(crate) fn parse_call(
     }
     Some(match name.text {
         "messages" | "bytes" if is_counted_by_ledger(cursor.clone()) => return None,
-        "latency" | "first" | "last" | "spread" | "catch_up" => parse_times(name, cursor, scope),
+        "latency" | "first" | "last" | "spread" | "arrival" | "catch_up" => parse_times(name, cursor, scope),
         "state" => super::state::parse_state(name, cursor, scope),
         _ => parse_selection(name, cursor, scope, false).map(|(events, text)| {
             let (unit, statistic) =
                 if name.text == "bytes" { (Unit::Bytes, EventStatistic::Sum) } else { (Unit::Count, EventStatistic::Count) };
-            EventMeasure { name: text, unit, query: Query::Sizes(events), statistic, state: None }
+            EventMeasure { name: text, unit, query: Query::Sizes(events), statistic, has_stated_statistic: false, state: None }
         }),
     })
 }
@@ -221,13 +222,16 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
     let (mut since, mut share, mut nodes, mut period, mut statistic) = (None, None, None, None, None);
     let mut request = None;
     let text = parse_arguments(function, leading, keys, cursor, &mut |key, cursor| match key {
-        "since" if function == "spread" => store(&mut request, parse_names(cursor, "start of a spread", Some(&["request"]))),
+        "since" if matches!(function, "spread" | "arrival") => {
+            store(&mut request, parse_names(cursor, "start of a spread", Some(&["request"])))
+        }
         "since" => store(&mut since, parse_selection(cursor.take(), cursor, scope, false)),
         "share" => store(&mut share, parse_share(cursor, scope)),
         "node" => store(&mut nodes, parse_nodes(cursor, scope)),
         "during" => store(&mut period, parse_period(cursor, scope)),
         _ => store(&mut statistic, parse_statistic(cursor)),
     })?;
+    let has_stated_statistic = statistic.is_some();
     let statistic = statistic.unwrap_or(if function == "latency" { EventStatistic::Mean } else { EventStatistic::Max });
     if statistic == EventStatistic::Unfinished && matches!(function, "latency" | "last") {
         return Err(name.error(format!("{function} waits for nothing, so nothing is unfinished; write another statistic")));
@@ -246,6 +250,7 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
             period: period.unwrap_or(WHOLE_RUN),
             is_since_request: request.is_some(),
         },
+        ("arrival", ..) => Query::Arrivals { replicas, period: period.unwrap_or(WHOLE_RUN), is_since_request: request.is_some() },
         (.., None) => {
             let (kinds, period) = (Some(REPAIRS.to_vec()), period.unwrap_or(WHOLE_RUN));
             Query::CatchUp { replicas, since: Selection { kinds, period, ..Selection::all_of(EventSource::Faults) } }
@@ -258,5 +263,5 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
         _ => return Err(name.error("catch_up counts only from faults(…) or facts(…)")),
     };
     let unit = if matches!(statistic, EventStatistic::Count | EventStatistic::Unfinished) { Unit::Count } else { Unit::Seconds };
-    Ok(EventMeasure { name: text, unit, query, statistic, state: None })
+    Ok(EventMeasure { name: text, unit, query, statistic, has_stated_statistic, state: None })
 }

@@ -3,6 +3,7 @@
 
 mod arguments;
 mod calls;
+mod distribution;
 mod state;
 mod value;
 
@@ -11,13 +12,13 @@ use crate::metrics::Unit;
 use crate::statistics::Quantile;
 pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
+pub use distribution::{Distribution, DistributionSource, Individuals};
 use quorate_engine::event_queries::Query;
 use quorate_engine::id::NodeSet;
 use quorate_harness::hosted::intern;
 use quorate_harness::registry::Protocol;
 pub use state::StateReading;
-pub use value::Missing;
-pub(crate) use value::has_unseen_updates;
+pub use value::{Missing, has_unseen_updates};
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct EventMeasure {
@@ -26,6 +27,8 @@ pub struct EventMeasure {
     pub unit: Unit,
     pub query: Query,
     pub statistic: EventStatistic,
+    /// Whether the call has the argument `statistic`.
+    pub(crate) has_stated_statistic: bool,
     /// Replaces `statistic` in a measure of state.
     pub state: Option<StateReading>,
 }
@@ -44,7 +47,10 @@ impl EventMeasure {
     pub(crate) fn call(&self) -> EventCall {
         EventCall {
             text: intern(&self.name),
-            waits: matches!(self.query, Query::First { .. } | Query::Spread { .. } | Query::CatchUp { .. }),
+            waits: matches!(
+                self.query,
+                Query::First { .. } | Query::Spread { .. } | Query::Arrivals { .. } | Query::CatchUp { .. }
+            ),
             counts_unfinished: self.statistic == EventStatistic::Unfinished,
         }
     }

@@ -64,7 +64,14 @@ pub(super) fn parse_state(
     }
     let (query, state) =
         (Query::States(at.unwrap_or(Time::NEVER)), Some(StateReading { path, nodes, filters, wanted, statistic }));
-    Ok(EventMeasure { name: text, unit: Unit::Count, query, statistic: EventStatistic::Count, state })
+    Ok(EventMeasure {
+        name: text,
+        unit: Unit::Count,
+        query,
+        statistic: EventStatistic::Count,
+        has_stated_statistic: false,
+        state,
+    })
 }
 
 fn parse_wanted(cursor: &mut Cursor<'_, '_>, variable: &StateVariable) -> Spelled<String> {

@@ -27,6 +27,10 @@ pub enum Missing {
         total: u64,
         first: Time,
     },
+    NotArrived {
+        count: u64,
+        total: u64,
+    },
     NotCaughtUp(Time),
     NoNode,
     NoMatch,
@@ -37,7 +41,7 @@ pub enum Missing {
 }
 
 /// Whether the run cannot tell when its updates reached a replica.
-pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
+pub fn has_unseen_updates(outcome: &Outcome) -> bool {
     outcome.headlines.as_ref().and_then(|data| data.waits.as_ref()).is_some_and(|waits| waits.unseen.median)
 }
 
@@ -48,12 +52,12 @@ impl EventMeasure {
             let is_too_late = self.query.time_of_state().is_some_and(|at| at > end && at != Time::NEVER);
             return if is_too_late { Err(Missing::PeriodNotOver(end)) } else { reading.value(&answer.states) };
         }
-        let own_period = if let Query::Spread { period, .. } = &self.query { Some(period) } else { None };
+        let own_period = self.query.period_of_updates();
         let mut periods = self.query.selections().map(|selection| &selection.period).chain(own_period);
         if periods.any(|period| period.start >= end.max(Time(1)) || period.end > end && period.end != Time::NEVER) {
             return Err(Missing::PeriodNotOver(end));
         }
-        let follows_updates = matches!(self.query, Query::Spread { .. } | Query::CatchUp { .. });
+        let follows_updates = own_period.is_some() || matches!(self.query, Query::CatchUp { .. });
         if follows_updates && outcome.convergence.updates.is_empty() {
             return Err(Missing::NoUpdate);
         }
@@ -72,7 +76,8 @@ impl EventMeasure {
         };
         let value = value.ok_or(match (&self.query, answer.first_unfinished) {
             (Query::Spread { .. }, Some(first)) => Missing::NotSpread { count: answer.unfinished_count, total: count, first },
-            (Query::Spread { .. }, None) => Missing::NoUpdate,
+            (Query::Arrivals { .. }, Some(_)) => Missing::NotArrived { count: answer.unfinished_count, total: count },
+            (Query::Spread { .. } | Query::Arrivals { .. }, None) => Missing::NoUpdate,
             (Query::CatchUp { .. }, Some(start)) => Missing::NotCaughtUp(start),
             (Query::First { since: Some(_), .. }, Some(start)) => Missing::NoFollowingEvent(start),
             (Query::CatchUp { .. } | Query::First { since: Some(_), .. }, None) => Missing::NoStart,
@@ -87,9 +92,9 @@ impl EventMeasure {
         let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
         let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(outcome.end().since(start)));
         match self.value(answer, outcome.end(), outcome) {
-            Err(Missing::NotSpread { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_)) => {
-                Some(Reading::Never(waited))
-            }
+            Err(
+                Missing::NotSpread { .. } | Missing::NotArrived { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_),
+            ) => Some(Reading::Never(waited)),
             Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Reading::Never(None)),
             _ => None,
         }
@@ -126,6 +131,10 @@ impl fmt::Display for Missing {
             Missing::NotSpread { count, total, first } => {
                 let (count, total) = (format_count(count), count_with_noun(total, "update"));
                 write!(f, "{count} of {total} had not spread when the run ended; the earliest began at {first}")
+            }
+            Missing::NotArrived { count, total } => {
+                let (count, total) = (format_count(count), count_with_noun(total, "arrival"));
+                write!(f, "{count} of {total} of an update at a replica had not happened when the run ended")
             }
             Missing::NotCaughtUp(start) => {
                 write!(f, "until the run ended, the live replicas never all held what was acknowledged before {start}")

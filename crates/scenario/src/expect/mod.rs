@@ -250,7 +250,7 @@ impl Subject {
 
 /// The quantiles of this metric and of `WINDOW_LATENCY` can be pooled over operations.
 pub const LATENCY: &str = "op.latency";
-const WINDOW_LATENCY: &str = "window.latency";
+pub(crate) const WINDOW_LATENCY: &str = "window.latency";
 /// Stored sweeps and messages call a pooled quantile of the window by this name.
 const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
 

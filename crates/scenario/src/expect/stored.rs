@@ -34,7 +34,7 @@ fn load_metric(name: &str, unit: Unit) -> MetricRef {
     let Some((function, _)) = name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function)) else {
         return MetricRef::metric(text, unit);
     };
-    let waits = matches!(function, "first" | "spread" | "catch_up");
+    let waits = matches!(function, "first" | "spread" | "arrival" | "catch_up");
     MetricRef::of_events(EventCall { text, waits, counts_unfinished: name.contains("statistic = unfinished") }, unit)
 }
 

@@ -25,6 +25,7 @@ impl Plan {
     pub(crate) fn measure_like(&mut self, written: &Plan) {
         written.derived_metrics.iter().for_each(|derived| self.add_derived_metric(derived.clone()));
         self.slices.clone_from(&written.slices);
+        self.distributions.clone_from(&written.distributions);
     }
 
     pub fn add_inputs_of(&mut self, formula: &Formula) {

@@ -137,6 +137,8 @@ pub struct Plan {
     pub expectations: Vec<Expectation>,
     /// Filtered message counts, such as `messages(kind = append)`, and the metrics of alerts. Every run measures them. No duplicates.
     pub slices: Vec<MetricRef>,
+    /// Those that a figure has asked the runs to keep.
+    pub distributions: Vec<crate::events::Distribution>,
     pub ci: Ci,
     /// What the seeds have yet to draw.
     pub draws: Option<Arc<Draws>>,

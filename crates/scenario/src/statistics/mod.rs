@@ -26,7 +26,7 @@ pub(crate) use interval::{interval_between, sequential_quantile_ranks};
 pub use method::MeanMethod;
 pub use moments::is_binary;
 pub use moments::{Moments, Support, hoeffding_interval};
-pub use operations::{Latencies, PooledLatencies};
+pub use operations::{BoundMet, Latencies, PooledLatencies};
 pub use operations::{LatencyScope, MergedLatencies, Unserved};
 pub(crate) use order_statistics::OrderStatistics;
 pub(crate) use poisson::poisson_interval;

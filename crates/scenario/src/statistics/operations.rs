@@ -44,6 +44,14 @@ pub struct Unserved {
     pub in_flight: Latencies,
 }
 
+/// A step of the cumulative distribution of latencies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BoundMet {
+    pub bound: Nanos,
+    pub met_count: u64,
+    pub count: u64,
+}
+
 /// Stands for the latency of an operation without an answer.
 const NEVER: Nanos = Nanos::MAX;
 
@@ -143,6 +151,29 @@ impl Latencies {
     /// The number of operations that [`Latencies::against_bound`] has made infinitely slow.
     pub(crate) fn unanswered_count(&self) -> u64 {
         self.count() - self.count_up_to(NEVER - 1)
+    }
+
+    /// The operations of all runs together, without their windows.
+    pub fn pool(runs: &[Latencies]) -> Latencies {
+        let merge =
+            |part: fn(&Latencies) -> Option<&Latencies>| MergedLatencies::of(runs.iter().filter_map(part).map(Cow::Borrowed)).all;
+        merge(|run| Some(run)).with_unserved(Unserved {
+            refused_while_down: merge(|run| Some(&run.unserved()?.refused_while_down)),
+            abandoned_count: runs.iter().filter_map(Latencies::unserved).map(|unserved| unserved.abandoned_count).sum(),
+            in_flight: merge(|run| Some(&run.unserved()?.in_flight)),
+        })
+    }
+
+    /// For each latency of an answer, in ascending order: the operations that meet it as a bound, and all that such a bound counts.
+    /// See [`Latencies::against_bound`].
+    pub fn bounds_met(&self) -> Vec<BoundMet> {
+        let ended = Latencies::against_bound(Cow::Borrowed(self), f64::INFINITY);
+        let in_flight = self.unserved().map(|unserved| &unserved.in_flight);
+        let bound_met = |&Bucket { max, cumulative_count }: &Bucket| {
+            let overdue_count = in_flight.map_or(0, |waits| waits.count() - waits.count_up_to(max));
+            BoundMet { bound: max, met_count: cumulative_count, count: ended.count() + overdue_count }
+        };
+        ended.buckets.iter().filter(|bucket| bucket.max != NEVER).map(bound_met).collect()
     }
 
     fn bucket_index(&self, quantile: Quantile) -> Option<usize> {

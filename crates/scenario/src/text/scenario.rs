@@ -189,6 +189,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         // Later steps fill these in, because they need the plan.
         expectations: Vec::new(),
         slices: Vec::new(),
+        distributions: Vec::new(),
         relative_bounds: Vec::new(),
         comparisons_of_cases: Vec::new(),
         compares_latencies: false,

@@ -9,16 +9,36 @@ use crate::loading::subject::Subject;
 use crate::loading::{Loader, Permission};
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
+use crate::sweeps::with_source;
 use crate::terminal::{CliError, PathText, SourceTexts, Status, print, print_to_stderr, shell_quoted};
+use quorate_lab_core::sweep::Sweep;
 use quorate_scenario::suggest::did_you_mean;
 use std::path::Path;
 
 /// Reads the figures before anything runs. Fails if one is invalid, or would replace a file of the user in the folder `out`.
-pub(super) fn plan_figures(request: &SweepRequest, out: &Path) -> Result<Vec<NamedFigure>, CliError> {
+/// Makes the request measure what they show.
+pub(super) fn plan_figures(request: &mut SweepRequest, out: &Path) -> Result<Vec<NamedFigure>, CliError> {
     let figures = named_figures(&request.texts, &request.set, out)?;
     let folder = FigureFolder::of(out);
     figures.iter().flat_map(|figure| file_names(&figure.name)).try_for_each(|name| folder.refuse_foreign(&name))?;
+    let axes = request.axes()?;
+    request.drawn_measures = figures.iter().flat_map(|figure| plot::stored_measures(&figure.flags, &axes)).collect();
     Ok(figures)
+}
+
+/// Fails if a figure does not suit the sweep, which has yet to run.
+pub(super) fn check_figures(figures: &[NamedFigure], request: &SweepRequest, sweep: &Sweep) -> Result<(), CliError> {
+    for NamedFigure { name, flags } in figures {
+        with_source(sweep, |source| plot::check_figure(flags, &request.design.columns, source)).map_err(|error| {
+            let advice = "correct the figure, or sweep without figures by --set 'figures={}'";
+            CliError::Input(format!(
+                "figures.{name}: {}
+{advice}",
+                error.reason()
+            ))
+        })?;
+    }
+    Ok(())
 }
 
 /// The figures of the scenario that a result folder has. `None` if that cannot be read.

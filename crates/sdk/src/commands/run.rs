@@ -20,8 +20,8 @@ pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliE
     if let Some(asked) = &flags.outcomes {
         return count_outcomes(loader, flags, asked);
     }
-    let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.columns)?;
-    let figures = flags.out.as_deref().map(|out| plan_figures(&request, out)).transpose()?;
+    let mut request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.columns)?;
+    let figures = flags.out.as_deref().map(|out| plan_figures(&mut request, out)).transpose()?;
     let is_one_point =
         request.vary.is_empty() && flags.columns.is_empty() && matches!(flags.format, TableFormat::Text | TableFormat::Json);
     let status = match is_one_point {

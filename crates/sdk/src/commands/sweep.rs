@@ -1,6 +1,6 @@
 //! `quorate sweep`: runs the missing parts of a sweep. Intact parts are kept, so the same command resumes an interrupted one.
 
-use super::figures::{Destination, plan_figures, store_figures};
+use super::figures::{Destination, check_figures, plan_figures, store_figures};
 use crate::flags::SweepFlags;
 use crate::loading::Loader;
 use crate::resources::parallel::{progress_bar, thread_pool};
@@ -20,9 +20,10 @@ use std::ops::Range;
 /// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, CliError> {
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.summary.columns)?;
-    let (request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
+    let (mut request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
+    let figures = plan_figures(&mut request, &out)?;
     let sweep = plan_sweep(loader, &request, &[&request.design.columns[..], &flags.summary.columns].concat())?;
-    let figures = plan_figures(&request, &out)?;
+    check_figures(&figures, &request, &sweep)?;
     let mut sweep = sweep.with_sized_parts();
     let folder = Folder::new(&out);
     summary::check_flags(flags, &request.columns, &sweep)?;

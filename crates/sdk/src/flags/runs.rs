@@ -4,6 +4,7 @@ use super::{AppearanceFlags, SummaryFlags, scenario_path};
 use crate::terminal::Format;
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
+use quorate_lab_core::figures::SweepFigureOptions;
 use quorate_lab_core::sweep::Shard;
 use quorate_lab_core::why::bill::BillSubject;
 use quorate_scenario::units::{parse_duration, parse_node_set};
@@ -427,18 +428,25 @@ pub(crate) struct PlotFlags {
     /// Kind of figure. Default: chosen to suit the result.
     #[arg(long, value_enum)]
     pub(crate) kind: Option<PlotKind>,
+    /// For a distribution: what has a value each. Default: runs for --kind cdf, and otherwise whatever --y measures.
+    #[arg(long, value_enum, value_name = "WHAT")]
+    pub(crate) over: Option<PlotIndividuals>,
     /// For a sweep: the key, metric or expression on the horizontal axis, such as ops.goodput. Default: the first key that varies.
     #[arg(long, value_name = "KEY|METRIC")]
     pub(crate) x: Option<String>,
     /// For a sweep: the metric or expression to draw, such as "p90(convergence.time)" or "1 - availability", or the name of an expectation. Can be repeated.
+    /// For a distribution: the measures, such as "latency(operations(kind = write))", "arrival()" or bytes.total.
     /// For --kind metrics: a metric over time, or the name of an alert.
     /// For a table: draw only rows whose name contains this text.
     #[arg(long, value_name = "METRIC")]
     pub(crate) y: Vec<String>,
-    /// For a sweep: draw one line for each value of this key. Can be repeated.
+    /// Draw one line for each value of this key. Can be repeated.
     #[arg(long, value_name = "KEY")]
     pub(crate) by: Vec<String>,
-    /// For a sweep: use only the points with this value of a key, such as --at network.loss=0.01. Can be repeated.
+    /// Draw one panel for each value of this varied key, or with "measure" for each --y. Panels share their axes. Can be repeated.
+    #[arg(long, value_name = "KEY")]
+    pub(crate) panel: Vec<String>,
+    /// Use only the points with this value of a key, such as --at network.loss=0.01. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) at: Vec<String>,
     /// For a count or size by the number of nodes: fit a common growth curve with a constant term, such as 1.69 log2 n + 1.18.
@@ -448,7 +456,7 @@ pub(crate) struct PlotFlags {
     /// 'network.latency=1ms..1s log 7'. Can be repeated.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// For a scenario or table: number of seeds.
+    /// Number of seeds: for a scenario or table, or for a figure that repeats the runs of a sweep.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
     /// For a scenario: first seed. Default: the seed in the file.
@@ -457,9 +465,9 @@ pub(crate) struct PlotFlags {
     /// For a scenario or table: override a key, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
-    /// Width of the figure.
-    #[arg(long, value_enum, default_value_t = PlotWidth::Single)]
-    pub(crate) width: PlotWidth,
+    /// Width of the figure. Default: double for panels side by side, and otherwise single.
+    #[arg(long, value_enum)]
+    pub(crate) width: Option<PlotWidth>,
     #[command(flatten)]
     pub(crate) appearance: Box<AppearanceFlags>,
     /// Print the commit of quorate and the digest of the runs in the lower right corner of the figure.
@@ -470,15 +478,43 @@ pub(crate) struct PlotFlags {
     pub(crate) threads: Option<u16>,
 }
 
+impl PlotFlags {
+    /// The kind that `--kind` names or `--over` implies.
+    pub(crate) fn kind(&self) -> Option<PlotKind> {
+        self.kind.or(self.over.map(|_| PlotKind::Cdf))
+    }
+
+    /// How the figure arranges the points of a grid. It has no measure yet.
+    pub(crate) fn options(&self) -> SweepFigureOptions {
+        SweepFigureOptions { x: self.x.clone(), y: None, by: self.by.clone(), at: self.at.clone(), panel: self.panel.clone() }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum PlotIndividuals {
+    /// Any measure of a whole run.
+    Runs,
+    /// The latency of each operation, or the spread of each update.
+    Operations,
+    /// The latency or the size of each message.
+    Messages,
+    /// When each node gets an update, or how much it sends.
+    Nodes,
+    /// How much is sent to each node.
+    Receivers,
+    /// Each time of any measure of events, such as catch_up().
+    Events,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PlotKind {
-    /// Number of replicas that have the last update, and of runs that converged, over time.
+    /// Share of the replicas that have the last update, and of runs that converged, over time.
     Convergence,
-    /// Distribution of operation latencies.
+    /// Distribution of the latencies of all operations, or of the selections in --y.
     Latency,
-    /// Latency by percentile, with a scale that magnifies the tail.
+    /// A distribution by percentile, with a scale that magnifies the tail. Default: the latency of operations.
     Percentiles,
-    /// Cumulative distribution of a metric over the runs. --y chooses the metric.
+    /// Cumulative distribution of the measures in --y, over the runs or as --over says.
     Cdf,
     /// Successful operations over time, with the faults marked.
     Availability,

@@ -8,7 +8,7 @@ use crate::loading::{Loader, ScenarioInput, programs};
 use crate::terminal::{CliError, shell_quoted};
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::Trace;
-use quorate_lab_core::figures::{Chart, RunData, dark_page_css, default_kind};
+use quorate_lab_core::figures::{Chart, Group, RunData, dark_page_css, default_kind};
 use quorate_playground::pictures::default_chart;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::measure::caveats::MARK;
@@ -90,7 +90,7 @@ pub(crate) fn page(
         let kind = default_kind(plan, &runs);
         // Skip the traced run's figure if the figure of all runs is of the same kind, because that already includes its curve.
         if !kinds.contains(&kind) {
-            figures.extend(default_chart(plan, &[(String::new(), runs)]));
+            figures.extend(default_chart(plan, &[Group::alone(runs)]));
             kinds.push(kind);
         }
     }

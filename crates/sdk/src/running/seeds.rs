@@ -1,7 +1,7 @@
 //! Runs many seeds on all cores, for a verdict, a figure or a search.
 
 use crate::resources::executor::{self, RESULTS_PER_THREAD, run_until, stop_if};
-use crate::resources::parallel::run_jobs;
+use crate::resources::parallel::{check_job_count, stream_jobs};
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
@@ -18,6 +18,7 @@ use quorate_scenario::plan::Plan;
 
 use quorate_scenario::text::Override;
 
+use std::ops::ControlFlow;
 use std::path::Path;
 
 /// How many seeds to run.
@@ -99,18 +100,38 @@ pub(crate) fn extract_from_seeds<T: Send>(
     run_error: &RunError<'_>,
     extract: impl Fn(&RunReport<'_>) -> T + Sync,
 ) -> Result<Vec<T>, CliError> {
+    check_job_count(seeds, "seeds")?;
+    let mut extracts = Vec::new();
+    stream_seeds(plan, first_seed, seeds, threads, run_error, extract, |extract| {
+        extracts.push(extract);
+        Ok(())
+    })?;
+    Ok(extracts)
+}
+
+/// Like [`extract_from_seeds`], but passes the extracts to `consume` in the order of their seeds, and keeps none.
+pub(crate) fn stream_seeds<T: Send>(
+    plan: &Plan,
+    first_seed: u64,
+    seeds: u64,
+    threads: Option<u16>,
+    run_error: &RunError<'_>,
+    extract: impl Fn(&RunReport<'_>) -> T + Sync,
+    mut consume: impl FnMut(T) -> Result<(), CliError> + Send,
+) -> Result<(), CliError> {
     if first_seed.checked_add(seeds.saturating_sub(1)).is_none() {
         return Err(CliError::Input(format!(
             "{seeds} seeds starting at {first_seed} exceed the largest possible seed, {}",
             u64::MAX
         )));
     }
-    run_jobs(threads, seeds, "seeds", |index| {
+    let run = |index| {
         let seed = first_seed + index;
         let plan = plan.for_seed(seed);
         let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
         report.map(|report| extract(&report)).map_err(|failure| run_error(seed, &failure))
-    })
+    };
+    stream_jobs(threads, seeds, "seeds", run, |extract| consume(extract).map(ControlFlow::Continue))
 }
 
 /// Runs a search on the current thread pool.

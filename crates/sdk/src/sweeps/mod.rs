@@ -123,7 +123,7 @@ pub(crate) fn plan_sweep(loader: &Loader, request: &SweepRequest, measures: &[St
     let overrides = scenario_file::overrides(&request.set)?;
     let sweep = plan_grid(loader, request, &request.set)?;
     warn_about_unused_settings(&request.texts, &overrides, &sweep.manifest.axes, sweep.plans());
-    let added = with_source(&sweep, |source| source.settings_to_measure(measures));
+    let added = with_source(&sweep, |source| source.settings_to_measure(&[measures, &request.drawn_measures].concat()));
     if added.is_empty() {
         return Ok(sweep);
     }
@@ -206,7 +206,7 @@ fn count_points(axes: &[Axis]) -> Result<u64, CliError> {
 
 /// The `--set` arguments of each point. A plain scenario has one.
 pub(crate) fn sets_of_points(request: &SweepRequest) -> Result<Vec<Vec<String>>, CliError> {
-    let axes = request.grid(&scenario_file::overrides(&request.set)?)?;
+    let axes = request.axes()?;
     let varied = |point| settings(&axes, point).into_iter().map(|(key, value)| format!("{key}={value}"));
     Ok((0..count_points(&axes)?).map(|point| request.set.iter().cloned().chain(varied(point)).collect()).collect())
 }

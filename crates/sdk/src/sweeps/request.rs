@@ -16,6 +16,8 @@ pub(crate) struct SweepRequest {
     /// The arguments of `--vary`. Named axes vary fastest, so that their rows stand together. Empty for a plain scenario.
     pub(crate) vary: Vec<String>,
     pub(crate) columns: Vec<String>,
+    /// What the rows must also have, because the figures of their folder show it.
+    pub(crate) drawn_measures: Vec<String>,
     /// The defaults are those of the scenario.
     pub(crate) seeds: Option<u64>,
     pub(crate) seed: Option<u64>,
@@ -59,7 +61,22 @@ impl SweepRequest {
         refuse_conflicts(&design, &vary)?;
         warn_of_replaced_values(&texts.name, &design, &[parse_flags(&set), listed].concat());
         let columns = if columns.is_empty() { design.columns.clone() } else { columns.to_vec() };
-        Ok(SweepRequest { file: file.to_path_buf(), texts, set, vary, columns, seeds: None, seed: None, design })
+        Ok(SweepRequest {
+            file: file.to_path_buf(),
+            texts,
+            set,
+            vary,
+            columns,
+            drawn_measures: Vec::new(),
+            seeds: None,
+            seed: None,
+            design,
+        })
+    }
+
+    /// The axes of the grid that the flags and the file ask for.
+    pub(crate) fn axes(&self) -> Result<Vec<Axis>, CliError> {
+        self.grid(&overrides(&self.set)?)
     }
 
     /// The axes of the grid, with the labels of their cases. `set` has all overrides that the points share.

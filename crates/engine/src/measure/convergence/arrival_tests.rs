@@ -7,8 +7,10 @@ use crate::base::time::Time;
 use crate::config::event_queries::{EventSource, Query, Selection};
 use crate::measure::events::EventValues;
 use quorate_effort::effort;
+use std::ops::Range;
 
 const NODES: usize = 4;
+const END: Time = Time(240);
 
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Replica {
@@ -74,6 +76,21 @@ impl Oracle {
             .filter_map(|(operation, _)| self.updates.iter().position(|(other, _)| other == operation))
     }
 
+    fn arrivals(&self, replicas: usize, period: &Range<Time>) -> EventValues {
+        let mut values = EventValues::default();
+        for update in self.acknowledged_updates(self.acknowledged.len()) {
+            let start = self.updates[update].1;
+            for node in (0..replicas).filter(|_| period.contains(&start)) {
+                let holds = |instant: &[Replica; NODES]| !instant[node].is_down && instant[node].held >> update & 1 == 1;
+                match self.history.iter().position(holds) {
+                    Some(at) => values.add_wait(start, Some(Time(at as u64))),
+                    None => values.add_open_waits(start, END, u64::from(!self.replicas[node].is_down)),
+                }
+            }
+        }
+        values
+    }
+
     fn answer(&self, query: &Query) -> EventValues {
         let (replicas, share, waits): (_, _, Vec<(Time, u128)>) = match query {
             Query::Spread { replicas, share, period, .. } => {
@@ -84,6 +101,9 @@ impl Oracle {
             Query::CatchUp { replicas, .. } => {
                 let needed = |count| self.acknowledged_updates(count).map(|update| 1u128 << update).sum();
                 (replicas, (1, 1), self.catch_ups.iter().map(|(start, count)| (*start, needed(*count))).collect())
+            }
+            Query::Arrivals { replicas, period, .. } => {
+                return self.arrivals(replicas.as_ref().map_or(NODES, |nodes| nodes.len() as usize), period);
             }
             _ => unreachable!(),
         };
@@ -120,7 +140,7 @@ fn random_inputs(oracle: &Oracle, operation: OpId, draw: &mut impl FnMut(usize) 
 }
 
 #[test]
-fn spreads_and_catch_ups_agree_with_the_oracle() {
+fn spreads_arrivals_and_catch_ups_agree_with_the_oracle() {
     let (period, some) = (Time::ZERO..Time::NEVER, Some(NodeSet::range(0, 2)));
     let (statuses, kinds, node, from, to) = Default::default();
     let since = Selection {
@@ -140,6 +160,8 @@ fn spreads_and_catch_ups_agree_with_the_oracle() {
         Query::CatchUp { replicas: some.clone(), since },
         Query::Spread { replicas: None, share: (1, 1), period: period.clone(), is_since_request: false },
         Query::Spread { replicas: None, share: (2, 3), period: Time(10)..Time(90), is_since_request: false },
+        Query::Arrivals { replicas: None, period: period.clone(), is_since_request: false },
+        Query::Arrivals { replicas: some.clone(), period: Time(10)..Time(90), is_since_request: false },
         Query::Spread { replicas: some, share: (1, 1), period, is_since_request: false },
     ];
     for seed in 0..effort(20, 2_000) {
@@ -151,7 +173,7 @@ fn spreads_and_catch_ups_agree_with_the_oracle() {
         let (mut arrivals, mut oracle) =
             (Arrivals::new(&queries, false, NODES as u32, compares_states).unwrap(), Oracle::default());
         // Below 512, the summaries keep every value.
-        for now in (0..240).map(Time) {
+        for now in (0..END.0).map(Time) {
             for _ in 0..draw(5) {
                 let operation = OpId(now.0 as u32 / 2 + draw(8));
                 for input in random_inputs(&oracle, operation, &mut draw) {
@@ -167,7 +189,7 @@ fn spreads_and_catch_ups_agree_with_the_oracle() {
             oracle.end_instant(compares_states);
         }
         let mut answers = vec![EventValues::default(); queries.len()];
-        arrivals.finish(&mut answers, &[]);
+        arrivals.finish(&mut answers, &[], END);
         assert!(oracle.updates.len() > 64, "the updates must fill more than one row of bits");
         for (query, answer) in queries.iter().zip(answers) {
             assert_eq!(answer, oracle.answer(query), "seed {seed}: {query:?}");

@@ -1,9 +1,11 @@
-//! Answers [`Query::Spread`] and [`Query::CatchUp`]. Both look at the replicas only at the end of an instant, so the order of
+//! Answers [`Query::Spread`], [`Query::CatchUp`] and [`Query::Arrivals`]. They look at the replicas only at the end of an instant, so the order of
 //! simultaneous events does not matter: if all nodes crash at once, the last of them was never the only live replica.
 
 use super::blur::{Blur, Bounds, Unseen, first_after, is_blurred};
-use super::holdings::{CutOff, HolderCounts, Holdings};
+use super::first_arrivals::FirstArrivals;
+use super::holdings::{Change, CutOff, HolderCounts, Holdings};
 use super::overwrites::Overwrites;
+use super::recent_spreads::SpreadStep;
 use crate::base::collections::{ChunkMap, ChunkSet};
 use crate::base::id::{NodeId, NodeSet, OpId};
 use crate::base::time::Time;
@@ -64,6 +66,7 @@ pub(super) struct Arrivals {
     /// The acknowledged operations that have no update so far, each with its position and time.
     without_update: ChunkMap<OpId, (u32, Time)>,
     watchers: Vec<Watcher>,
+    first_arrivals: Vec<FirstArrivals>,
     steps_max: u64,
     pub(super) keeps_headline_waits: bool,
     /// `None` if the replicas report the updates that they get.
@@ -117,22 +120,26 @@ impl Arrivals {
     pub(super) fn new(queries: &[Query], measures_headlines: bool, nodes: u32, compares_states: bool) -> Option<Arrivals> {
         let mut watchers: Vec<_> =
             queries.iter().enumerate().filter_map(|(index, query)| Watcher::of_query(index, query, nodes)).collect();
-        let steps_max = if watchers.is_empty() { FREE_STEPS } else { u64::MAX };
+        let first_arrivals: Vec<_> =
+            queries.iter().enumerate().filter_map(|(index, query)| FirstArrivals::of_query(index, query, nodes)).collect();
+        let steps_max = if watchers.is_empty() && first_arrivals.is_empty() { FREE_STEPS } else { u64::MAX };
         if measures_headlines {
             let spread = Spread { share: (1, 1), period: Time::ZERO..Time::NEVER, is_since_request: true, ..Spread::default() };
             watchers.push(Watcher::new(HEADLINE_SPREAD, None, Goal::Spread(spread), nodes));
             watchers.push(Watcher::new(HEADLINE_CATCH_UP, None, Goal::CatchUp(CatchUp::default()), nodes));
         }
-        (!watchers.is_empty()).then(|| Arrivals {
+        let logs_changes = watchers.iter().any(|watcher| watcher.own.is_some()) || !first_arrivals.is_empty();
+        (logs_changes || !watchers.is_empty()).then(|| Arrivals {
             now: Time::ZERO,
             published_at: Time::ZERO,
-            holdings: Holdings::new(nodes as usize, compares_states, watchers.iter().any(|watcher| watcher.own.is_some())),
+            holdings: Holdings::new(nodes as usize, compares_states, logs_changes),
             starts: Vec::new(),
             operations: Vec::new(),
             acknowledged: ChunkSet::new(),
             acknowledged_operation_count: 0,
             without_update: ChunkMap::new(),
             watchers,
+            first_arrivals,
             steps_max,
             keeps_headline_waits: false,
             blur: compares_states.then(Blur::default),
@@ -204,15 +211,33 @@ impl Arrivals {
         let position = self.acknowledged_operation_count;
         self.acknowledged_operation_count += 1;
         let count_before = self.acknowledged.len();
-        self.acknowledged.extend(updates.map(|update| (position, update)));
+        for update in updates {
+            self.acknowledged.insert((position, update));
+            self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.acknowledge(update));
+        }
         if self.acknowledged.len() == count_before {
             self.without_update.insert(operation, (position, now));
         }
     }
 
-    /// Fills in the answers to the queries about updates.
-    pub(super) fn finish(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome]) {
+    /// Tells when the operation of the update that has just begun was requested.
+    #[inline]
+    pub(super) fn date_request(&mut self, update: u32, requested_at: Time) {
+        self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.date_request(update, requested_at));
+    }
+
+    /// The curves of the last updates, oldest first.
+    pub(super) fn take_recent_spreads(&mut self) -> Vec<Vec<SpreadStep>> {
         self.close();
+        self.holdings.recent_spreads.take_curves()
+    }
+
+    /// Fills in the answers to the queries about updates.
+    pub(super) fn finish(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome], end: Time) {
+        self.close();
+        for arrivals in &mut self.first_arrivals {
+            answers[arrivals.query_index] = arrivals.finish(end, &self.holdings);
+        }
         for watcher in &self.watchers {
             if let Some(answer) = answers.get_mut(watcher.query_index) {
                 self.answer(watcher, answer, operations);
@@ -293,7 +318,9 @@ impl Arrivals {
     fn add_update(&mut self, operation: OpId, update: u32) {
         // A node may acknowledge an operation before any replica applies it.
         let acknowledged = self.without_update.remove(&operation);
-        self.starts.push(acknowledged.map_or(self.now, |(_, at)| at));
+        let start = acknowledged.map_or(self.now, |(_, at)| at);
+        self.starts.push(start);
+        self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.add_update(start, acknowledged.is_some()));
         self.acknowledged.extend(acknowledged.map(|(position, _)| (position, update)));
         self.operations.push(operation);
         self.holdings.add_update();
@@ -324,6 +351,9 @@ impl Arrivals {
         for (node, change) in changes.drain(..) {
             let own = self.watchers.iter_mut().filter_map(|watcher| watcher.own.as_mut());
             own.filter(|own| own.replicas.contains(node)).for_each(|own| own.counts.count(change));
+            if let Change::Gained(update) = change {
+                self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.note_gain(node, update));
+            }
         }
     }
 
@@ -333,6 +363,7 @@ impl Arrivals {
         if now != self.now {
             self.end_instant();
             self.now = now;
+            self.holdings.recent_spreads.now = now;
         }
     }
 
@@ -342,6 +373,7 @@ impl Arrivals {
             None => self.holdings.settle(),
         }
         self.count_changes();
+        self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.end_instant(self.now, &self.holdings));
         for Watcher { own, goal, query_index } in &mut self.watchers {
             let counts = own.as_ref().map_or(&self.holdings.counts, |own| &own.counts);
             match goal {

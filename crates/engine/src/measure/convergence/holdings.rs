@@ -1,6 +1,7 @@
 //! Tracks which replicas hold which updates at each instant. [`super::updates`] judges the final state, and so can ignore an update
 //! once it is overwritten. Here, a replica holds an overwritten update as soon as it holds a replacement.
 
+use super::recent_spreads::RecentSpreads;
 use crate::base::collections::{ChunkSet, HashSet};
 use crate::base::id::NodeId;
 
@@ -92,6 +93,7 @@ pub(super) struct Holdings {
     /// The counts among all replicas.
     pub(super) counts: HolderCounts,
     pub(super) cut_off: CutOff,
+    pub(super) recent_spreads: RecentSpreads,
     /// In order of time, if anybody keeps other counts. The caller drains the list.
     pub(super) changes: Option<Vec<(NodeId, Change)>>,
     /// A measure of the time spent so far.
@@ -117,6 +119,7 @@ impl Holdings {
             states: compares_states.then(states),
             counts: HolderCounts::new(nodes as u32, true),
             cut_off: CutOff { is_cut_off: vec![false; nodes], ..CutOff::default() },
+            recent_spreads: RecentSpreads::new(nodes as u32),
             changes: logs_changes.then(Vec::new),
             ..Holdings::default()
         }
@@ -131,6 +134,7 @@ impl Holdings {
         self.replaced.push(Vec::new());
         self.counts.by_update.push(0);
         self.cut_off.by_update.push(0);
+        self.recent_spreads.add_update();
     }
 
     pub(super) fn set_connected(&mut self, node: NodeId, is_connected: bool) {
@@ -279,6 +283,7 @@ impl Holdings {
     #[inline(always)]
     fn note(&mut self, node: NodeId, change: Change) {
         self.counts.count(change);
+        self.recent_spreads.note(change, &self.counts);
         if self.cut_off.is_cut_off[node.index()] {
             self.cut_off.count(change);
         }
@@ -293,7 +298,15 @@ impl Holdings {
         }
     }
 
-    fn holds(&self, node: NodeId, update: u32) -> bool {
+    pub(super) fn is_live(&self, node: NodeId) -> bool {
+        self.is_live[node.index()]
+    }
+
+    pub(super) fn live_nodes(&self) -> impl Iterator<Item = NodeId> {
+        (0..self.is_live.len() as u32).map(NodeId).filter(|node| self.is_live(*node))
+    }
+
+    pub(super) fn holds(&self, node: NodeId, update: u32) -> bool {
         self.word(node, update / 64) >> (update % 64) & 1 == 1
     }
 

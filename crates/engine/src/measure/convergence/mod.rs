@@ -10,10 +10,12 @@ mod arrival_tests;
 pub mod arrivals;
 pub mod blur;
 mod curves;
+mod first_arrivals;
 mod holdings;
 mod lag;
 mod outcome;
 mod overwrites;
+mod recent_spreads;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -34,6 +36,7 @@ use crate::protocol::observations::Sighting;
 pub use curves::CURVES_KEPT;
 use lag::Connected;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
+pub use recent_spreads::SpreadStep;
 use updates::UpdateTracker;
 
 /// Finding the lags takes a step for each node and missing update.
@@ -57,6 +60,8 @@ pub(crate) struct Convergence {
     pub(crate) changed_at: Time,
     /// `None` unless a query asks when updates arrive.
     arrivals: Option<Box<Arrivals>>,
+    /// What `arrivals` has left behind.
+    recent_spreads: Vec<Vec<SpreadStep>>,
     connected: Connected,
 }
 
@@ -83,6 +88,7 @@ impl Convergence {
             last_heal: None,
             changed_at: Time::ZERO,
             arrivals: None,
+            recent_spreads: Vec::new(),
             connected: Connected::new(nodes),
         }
     }
@@ -103,9 +109,9 @@ impl Convergence {
     }
 
     /// Fills in the answers to the queries about updates.
-    pub(crate) fn finish_arrivals(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome]) {
+    pub(crate) fn finish_arrivals(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome], end: Time) {
         if let Some(arrivals) = &mut self.arrivals {
-            arrivals.finish(answers, operations);
+            arrivals.finish(answers, operations, end);
         }
     }
 
@@ -115,7 +121,9 @@ impl Convergence {
 
     /// `None` if following the updates became too expensive.
     pub(crate) fn finish_headline_arrivals(&mut self, operations: &[OperationOutcome], end: Time) -> Option<HeadlineWaits> {
-        self.arrivals.take().map(|mut arrivals| arrivals.finish_headlines(operations, end))
+        let mut arrivals = self.arrivals.take()?;
+        self.recent_spreads = arrivals.take_recent_spreads();
+        Some(arrivals.finish_headlines(operations, end))
     }
 
     /// A sighting times an update, but counts for no check, and so changes no run.
@@ -165,15 +173,21 @@ impl Convergence {
         self.published_digests.get(node.index()).copied().flatten()
     }
 
-    /// Records that a replica accepted an operation as an update.
+    /// Records that a replica accepted an operation as an update, and returns its index.
     ///
     /// # Errors
     /// Returns the earlier operation if the update already belongs to a different operation. The new operation is ignored.
-    pub(crate) fn accept(&mut self, now: Time, node: NodeId, operation: OpId, update: UpdateId) -> Result<(), OpId> {
+    pub(crate) fn accept(&mut self, now: Time, node: NodeId, operation: OpId, update: UpdateId) -> Result<u32, OpId> {
         let index = self.updates.accept(now, operation, update)?;
         self.tell_arrivals(now, || Input::Accepted(operation, index));
         self.record_holder(now, node, index);
-        Ok(())
+        Ok(index)
+    }
+
+    /// Tells when the operation of the update with this index was requested. Call it right after [`Self::accept`].
+    #[inline]
+    pub(crate) fn date_request(&mut self, index: u32, requested_at: Time) {
+        self.arrivals.iter_mut().for_each(|arrivals| arrivals.date_request(index, requested_at));
     }
 
     /// Records that `responder` told the client that an operation took effect. If the operation produced several updates, only
@@ -337,6 +351,7 @@ impl Convergence {
             lost: count(|update| update.lost && update.acknowledged),
             gone: count(|update| update.gone),
             updates,
+            recent_spreads: std::mem::take(&mut self.recent_spreads),
         }
     }
 

@@ -1,5 +1,6 @@
 //! The convergence results of a finished run.
 
+use super::SpreadStep;
 use crate::base::id::{OpId, UpdateId};
 use crate::base::time::{Nanos, Time};
 
@@ -35,6 +36,9 @@ pub struct ConvergenceOutcome {
     pub gone: u32,
     /// All updates in the order of acceptance.
     pub updates: Vec<UpdateCoverage>,
+    /// How the last few of `updates` spread, by the rules of [`Query::Spread`](crate::event_queries::Query::Spread). Empty unless
+    /// the run has measured its headlines, and has followed its updates to the end.
+    pub recent_spreads: Vec<Vec<SpreadStep>>,
 }
 
 impl ConvergenceOutcome {

@@ -39,6 +39,7 @@ pub(crate) enum Occurrence<'a> {
         id: OpId,
         outcome: &'a OperationOutcome,
         generated: &'a [Access],
+        is_refused_while_down: bool,
     },
     Fact(NodeId, usize),
     /// A crash, restart, pause or resume, by its name.
@@ -59,6 +60,27 @@ impl Occurrence<'_> {
     }
 }
 
+/// The occasions on which the queries see an event.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    /// The event occurs.
+    Event,
+    /// A message that had no latency when it was sent has got one.
+    LateLatency,
+    /// The run has ended, and the operation is still open.
+    OpenOperation,
+}
+
+impl Pass {
+    fn concerns(self, query: &Query) -> bool {
+        match self {
+            Pass::Event => true,
+            Pass::LateLatency => matches!(query, Query::Latencies(_) | Query::Waits(_)),
+            Pass::OpenOperation => matches!(query, Query::Latencies(_) | Query::Waits(_) | Query::Sizes(_)),
+        }
+    }
+}
+
 /// An event as selections see it.
 #[derive(Clone, Copy)]
 struct Row {
@@ -74,6 +96,7 @@ struct Row {
     link: &'static str,
     bytes: u64,
     latency: Option<Nanos>,
+    is_refused_while_down: bool,
     end: WaitEnd,
 }
 
@@ -101,9 +124,41 @@ struct Progress {
     start: Option<Time>,
     /// For [`Query::Last`], the latest event since `start`.
     latest: Option<(Time, WaitEnd)>,
+    /// For [`Query::Waits`], the number of selected events.
+    event_count: u64,
+    /// For [`Query::Waits`], the operations that are open at the end.
+    open_operations: Vec<OpId>,
+    /// For [`Query::Totals`], by node. It grows as needed.
+    totals: Vec<u64>,
 }
 
 impl Progress {
+    fn add_to_waits(&mut self, pass: Pass, row: &Row, selection: &Selection) {
+        if let (Pass::OpenOperation, WaitEnd::Operation(id)) = (pass, row.end) {
+            return self.open_operations.push(id);
+        }
+        self.event_count += u64::from(pass == Pass::Event);
+        // Such a refusal is no answer, unless the selection asks for refusals by their status.
+        let is_unserved = row.is_refused_while_down && selection.statuses.contains(&EventStatus::Unknown);
+        if let Some(latency) = row.latency.filter(|_| !is_unserved) {
+            self.values.add(latency);
+        }
+    }
+
+    fn finish_waits(&mut self, operations: &[OperationOutcome], end: Time) {
+        self.values.unfinished_count = self.event_count.saturating_sub(self.values.count());
+        for start in self.open_operations.iter().filter_map(|id| operations[id.index()].invoked()) {
+            self.values.add_open_waits(start, end, 1);
+        }
+    }
+
+    fn add_to_total(&mut self, node: NodeId, amount: u64) {
+        if self.totals.len() <= node.index() {
+            self.totals.resize(node.index() + 1, 0);
+        }
+        self.totals[node.index()] += amount;
+    }
+
     fn keep_latest(&mut self) {
         if let (Some(start), Some((at, end))) = (self.start, self.latest.take()) {
             self.values.add_ended_by(start, Some(at), end);
@@ -118,8 +173,6 @@ pub(crate) struct Gatherer {
     progress: Vec<Progress>,
     /// Has a bit for each [`EventSource`] that a query selects from.
     sources: u8,
-    /// Whether the run is over, so that further rows stand for its open operations.
-    has_ended: bool,
     message_kinds: &'static [MessageKind],
     fact_kinds: &'static [FactKind],
 }
@@ -142,7 +195,6 @@ impl Gatherer {
                 .flat_map(Query::selections)
                 .fold(0, |bits, selection| bits | 1 << selection.source as u8),
             progress: asked.queries.iter().map(begin).collect(),
-            has_ended: false,
             message_kinds,
             fact_kinds,
         })
@@ -154,6 +206,12 @@ impl Gatherer {
 
     pub(crate) fn answer_with_states(&mut self, query: usize, states: Snapshot) {
         self.progress[query].values.states = states;
+    }
+
+    pub(crate) fn answer_with_sent_bytes(&mut self, bytes_by_node: &mut dyn Iterator<Item = u64>) {
+        if let Some(query) = self.asked.queries.iter().position(|query| *query == Query::SentBytes) {
+            bytes_by_node.for_each(|bytes| self.progress[query].values.add(bytes));
+        }
     }
 
     pub(crate) fn needs_messages(&self) -> bool {
@@ -176,7 +234,7 @@ impl Gatherer {
             Occurrence::Status(..) | Occurrence::Fault(_) => EventSource::Faults,
         };
         if self.selects(source) {
-            self.add_to(|_| true, at, leader, event, convergence);
+            self.add_to(Pass::Event, at, leader, event, convergence);
         }
     }
 
@@ -188,7 +246,7 @@ impl Gatherer {
         event: &Occurrence<'_>,
         convergence: &mut Convergence,
     ) {
-        self.add_to(|query| matches!(query, Query::Latencies(_)), at, leader, event, convergence);
+        self.add_to(Pass::LateLatency, at, leader, event, convergence);
     }
 
     /// Shows the queries of latencies and counts each operation that is still open at `end`, as if its client had just given up.
@@ -202,32 +260,18 @@ impl Gatherer {
         if !self.selects(EventSource::Operations) {
             return;
         }
-        self.has_ended = true;
         // A period excludes its end.
         let last_instant = Time(end.0.saturating_sub(1));
         let operations = (0..).map(OpId).zip(outcomes);
         for (id, open) in operations.filter(|(_, outcome)| outcome.invoked().is_some() && outcome.ended().is_none()) {
             let mut outcome = open.clone();
             outcome.record_giving_up(end);
-            let event = Occurrence::Operation { id, outcome: &outcome, generated };
-            self.add_to(
-                |query| matches!(query, Query::Latencies(_) | Query::Sizes(_)),
-                last_instant,
-                leader,
-                &event,
-                convergence,
-            );
+            let event = Occurrence::Operation { id, outcome: &outcome, generated, is_refused_while_down: false };
+            self.add_to(Pass::OpenOperation, last_instant, leader, &event, convergence);
         }
     }
 
-    fn add_to(
-        &mut self,
-        queries: fn(&Query) -> bool,
-        at: Time,
-        leader: Option<NodeId>,
-        event: &Occurrence<'_>,
-        convergence: &mut Convergence,
-    ) {
+    fn add_to(&mut self, pass: Pass, at: Time, leader: Option<NodeId>, event: &Occurrence<'_>, convergence: &mut Convergence) {
         let status = EventStatus::Started;
         let row = |source, kind, node| Row {
             at,
@@ -242,6 +286,7 @@ impl Gatherer {
             link: "",
             bytes: 0,
             latency: None,
+            is_refused_while_down: false,
             end: event.as_end(),
         };
         let row = match *event {
@@ -259,13 +304,14 @@ impl Gatherer {
                 let latency = Some(at.since(requested_at));
                 Row { status: EventStatus::Ok, latency, ..row(EventSource::ForcedWrites, "", Some(node)) }
             }
-            Occurrence::Operation { id, outcome, generated } => {
+            Occurrence::Operation { id, outcome, generated, is_refused_while_down } => {
                 let planned = &self.asked.planned_accesses;
                 let access = planned.get(id.index()).or_else(|| generated.get(id.index() - planned.len()));
                 let kind = access.map_or("", |access| Selection::OPERATION_KINDS[*access as usize]);
                 let latency = outcome.completed().zip(outcome.invoked()).map(|(end, start)| end.since(start));
                 let client = self.asked.client_homes.get(outcome.client as usize).copied().flatten();
-                Row { status: status_of(outcome), latency, client, ..row(EventSource::Operations, kind, Some(outcome.to)) }
+                let row = row(EventSource::Operations, kind, Some(outcome.to));
+                Row { status: status_of(outcome), latency, client, is_refused_while_down, ..row }
             }
             Occurrence::Fact(node, kind) => row(EventSource::Facts, self.fact_kinds[kind].name, Some(node)),
             Occurrence::Status(node, kind) => row(EventSource::Faults, kind, Some(node)),
@@ -275,18 +321,18 @@ impl Gatherer {
                 (Some(kind), Some(nodes)) => {
                     return nodes
                         .iter()
-                        .for_each(|node| self.add_row(queries, &row(EventSource::Faults, kind, Some(node)), convergence));
+                        .for_each(|node| self.add_row(pass, &row(EventSource::Faults, kind, Some(node)), convergence));
                 }
             },
         };
-        self.add_row(queries, &row, convergence);
+        self.add_row(pass, &row, convergence);
     }
 
-    fn add_row(&mut self, queries: fn(&Query) -> bool, row: &Row, convergence: &mut Convergence) {
+    fn add_row(&mut self, pass: Pass, row: &Row, convergence: &mut Convergence) {
         for (index, (query, progress)) in self.asked.queries.iter().zip(&mut self.progress).enumerate() {
             match query {
-                _ if !queries(query) => {}
-                Query::Sizes(events) if self.has_ended => {
+                _ if !pass.concerns(query) => {}
+                Query::Sizes(events) if pass == Pass::OpenOperation => {
                     if let (WaitEnd::Operation(id), true) = (row.end, row.is_in(events)) {
                         progress.values.operations.push(id);
                     }
@@ -302,6 +348,12 @@ impl Gatherer {
                         // A message is an event when it leaves, and the others when they end.
                         let start = if row.source == EventSource::Messages { row.at } else { Time(row.at.0 - latency) };
                         progress.values.add_ended_by(start, Some(start + latency), row.end);
+                    }
+                }
+                Query::Waits(events) if row.is_in(events) => progress.add_to_waits(pass, row, events),
+                Query::Totals { events, is_of_bytes, is_by_receiver, .. } if row.is_in(events) => {
+                    if let Some(node) = if *is_by_receiver { row.to } else { row.node } {
+                        progress.add_to_total(node, if *is_of_bytes { row.bytes } else { 1 });
                     }
                 }
                 Query::First { events, since } => {
@@ -328,16 +380,26 @@ impl Gatherer {
     }
 
     /// The answer to each query.
-    pub(crate) fn finish(&mut self, convergence: &mut Convergence, operations: &[OperationOutcome]) -> Vec<EventValues> {
+    pub(crate) fn finish(
+        &mut self,
+        convergence: &mut Convergence,
+        operations: &[OperationOutcome],
+        end: Time,
+    ) -> Vec<EventValues> {
         let mut answers = Vec::new();
         for (query, mut progress) in self.asked.queries.iter().zip(self.progress.drain(..)) {
             progress.keep_latest();
-            if let (Query::First { .. }, Some(start)) = (query, progress.start) {
-                progress.values.add_wait(start, None);
+            match (query, progress.start) {
+                (Query::First { .. }, Some(start)) => progress.values.add_wait(start, None),
+                (Query::Waits(_), _) => progress.finish_waits(operations, end),
+                (Query::Totals { nodes, .. }, _) => {
+                    nodes.iter().for_each(|node| progress.values.add(progress.totals.get(node.index()).copied().unwrap_or(0)));
+                }
+                _ => {}
             }
             answers.push(progress.values);
         }
-        convergence.finish_arrivals(&mut answers, operations);
+        convergence.finish_arrivals(&mut answers, operations, end);
         answers
     }
 }

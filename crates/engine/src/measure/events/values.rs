@@ -14,6 +14,9 @@ pub struct EventValues {
     pub unfinished_count: u64,
     /// The start of the earliest such wait.
     pub first_unfinished: Option<Time>,
+    /// How long those had lasted that might have ended in a longer run. Only [`Query::Waits`](crate::event_queries::Query::Waits)
+    /// and [`Query::Arrivals`](crate::event_queries::Query::Arrivals) tell.
+    pub open_waits: Summary,
     /// The finished waits, if the run keeps a wait graph.
     pub waits: Option<Vec<MeasuredWait>>,
     /// If the selection includes the operations without an answer: for latencies all that it selects, and for a count the open ones.
@@ -60,6 +63,24 @@ impl EventValues {
         }
         self.unfinished_count += 1;
         self.first_unfinished = Some(self.first_unfinished.map_or(start, |first| first.min(start)));
+    }
+
+    pub(crate) fn add_open_waits(&mut self, start: Time, end_of_run: Time, count: u64) {
+        if count > 0 {
+            self.add_wait(start, None);
+            self.unfinished_count += count - 1;
+            self.open_waits.record_many(end_of_run.since(start) as f64, count);
+        }
+    }
+
+    pub(crate) fn add_finished_of(&mut self, other: &EventValues) {
+        self.summary.add(&other.summary);
+        self.min = self.min.into_iter().chain(other.min).min();
+    }
+
+    /// The values, without the unfinished waits.
+    pub fn finished(&self) -> &Summary {
+        &self.summary
     }
 
     /// Like [`EventValues::add_wait`], and keeps the wait if it has finished.

@@ -46,9 +46,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Status(node, StatusChange::Restart) => Occurrence::Status(node, "restart"),
             Status(node, StatusChange::Pause) => Occurrence::Status(node, "pause"),
             Status(node, StatusChange::Resume) => Occurrence::Status(node, "resume"),
-            OperationStarted(id) | OperationEnded(id) => {
-                Occurrence::Operation { id, outcome: &self.operations.outcomes[id.index()], generated: &self.operations.accesses }
-            }
+            OperationStarted(id) | OperationEnded(id) => Occurrence::Operation {
+                id,
+                outcome: &self.operations.outcomes[id.index()],
+                generated: &self.operations.accesses,
+                is_refused_while_down: self.operations.refused_while_down.contains(&id),
+            },
             Sent(_) | Relaying | Copied { .. } | Delivered { .. } | RequestDelivered { .. } | ResponseDelivered { .. } => return,
             Dropped { .. } | TimerFired(..) | SyncNotified { .. } | ApplyingFault(_) | FaultApplied { .. } | Reported(..) => {
                 return;
@@ -59,11 +62,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    pub(crate) fn finish_gathering(&mut self) -> Vec<EventValues> {
+    pub(crate) fn finish_gathering(&mut self, end: Time) -> Vec<EventValues> {
         let Some(gatherer) = &mut self.gatherer else { return Vec::new() };
         let operations = (&self.operations.outcomes[..], &self.operations.accesses[..]);
         gatherer.add_open_operations(Time(self.run.duration), self.leaders.leader(), operations, &mut self.convergence);
-        gatherer.finish(&mut self.convergence, &self.operations.outcomes)
+        gatherer.answer_with_sent_bytes(&mut self.nodes.iter().map(|node| O::node_totals(&node.observer_state).bytes));
+        gatherer.finish(&mut self.convergence, &self.operations.outcomes, end)
     }
 
     /// The sampler reads the other counts from the ledger at the end of each interval.

@@ -43,10 +43,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Reports a violation if the update already belongs to another operation.
     fn track_new_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
-        if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
-            let (new, old) = (operation.0, first_operation.0);
-            let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
-            self.record_violation(id, PropertyViolation { property: UNIQUE_UPDATES, evidence });
-        }
+        let old = match self.convergence.accept(self.now, id, operation, update) {
+            Err(first_operation) => first_operation.0,
+            Ok(index) => {
+                let requested_at = self.operations.outcomes.get(operation.index()).and_then(|outcome| outcome.invoked());
+                return requested_at.into_iter().for_each(|at| self.convergence.date_request(index, at));
+            }
+        };
+        let new = operation.0;
+        let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
+        self.record_violation(id, PropertyViolation { property: UNIQUE_UPDATES, evidence });
     }
 }

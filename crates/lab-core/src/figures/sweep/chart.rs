@@ -1,7 +1,7 @@
 //! Resolves the flags of a sweep's figure, reads its values, and writes its title and note. `plots` draws the values.
 
-use super::keys::{describe_briefly, describe_for_legend, describe_point, key_axis};
-use super::layout::{Layout, find_key};
+use super::keys::{caption_of_point, describe_briefly, describe_for_legend, describe_point, key_axis};
+use super::layout::{Abscissa, Layout, find_key};
 use super::measure::{Read, describe_methods};
 use super::plots::{Drawing, group_by_axis};
 use super::shown::{Shown, comparison, find_expectation};
@@ -9,11 +9,11 @@ use super::source::SweepSource;
 use super::values::Values;
 use super::verdicts::describe_verdicts;
 use super::{MEASURE_DEFAULT, SweepFigureOptions};
-use crate::figures::{Appearance, format_seed_count, labels, latency};
+use crate::figures::{Appearance, check_measure_count, describe_omissions, format_seed_count, labels, list_places};
 use crate::sweep::{Manifest, PointVerdict};
 use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
-use quorate_figure::Chart;
+use quorate_figure::{Chart, Plot};
 use quorate_run::measure::{Estimate, MARK};
 use quorate_run::report::grid::Footnotes;
 use quorate_scenario::escape::one_line;
@@ -23,9 +23,6 @@ use quorate_scenario::metrics::headlines::COST_MESSAGES;
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::suggest::did_you_mean;
-
-/// The number of dash patterns, which tell measures apart.
-const MEASURES_MAX: usize = 5;
 
 /// The plan of a sweep's figure: measures against a key or against another measure.
 #[derive(Clone, PartialEq, Debug)]
@@ -40,6 +37,7 @@ pub struct SweepChart {
     /// The expectations whose findings the verdicts must have, beyond those of the scenario.
     pub probes: Vec<Expectation>,
     pub(super) fits_laws: bool,
+    pub(super) has_panel_for_each_measure: bool,
     must_x_be_numeric: bool,
 }
 
@@ -60,23 +58,31 @@ impl SweepChart {
         };
         let measured_x = options.x.as_deref().filter(|text| keys().all(|key| key != *text) && keys().len() > 0);
         let x = measured_x.map(parse_x).transpose()?;
-        let layout = Layout::new(&manifest.axes, options, x.is_some())?;
+        let layout = Layout::new(&manifest.axes, options, if x.is_some() { Abscissa::Measure } else { Abscissa::Key })?;
         let is_rate =
             |expectation: &&Expectation| comparison(expectation).is_some_and(|claim| matches!(claim.subject, Subject::Rate(_)));
         let y = match (options.y.as_deref(), expectations.iter().find(is_rate)) {
             (None, Some(rate)) => vec![Shown::Expectation(rate.clone())],
             (text, _) => source.parse_list("--y", text.unwrap_or_else(|| default_y(source)))?,
         };
-        if y.len() > MEASURES_MAX {
-            return Err(format!("--y: the figure would have {} measures, but the limit is {MEASURES_MAX}", y.len()));
-        }
+        check_measure_count(y.len())?;
         let probes = source.probes(y.iter().chain(&x));
         let bound = |(index, shown): (usize, &Shown)| match shown {
             Shown::Expectation(expectation) if !probes.contains(expectation) => Some((expectation.name.clone(), index)),
             _ => None,
         };
         let bounds = y.iter().enumerate().filter_map(bound).collect();
-        Ok(SweepChart { bounds, probes, x, y, layout, manifest: manifest.clone(), fits_laws: false, must_x_be_numeric: false })
+        Ok(SweepChart {
+            bounds,
+            probes,
+            x,
+            y,
+            layout,
+            manifest: manifest.clone(),
+            has_panel_for_each_measure: options.has_panel_for_each_measure(),
+            fits_laws: false,
+            must_x_be_numeric: false,
+        })
     }
 
     /// Makes the chart fit a law to each line.
@@ -157,7 +163,7 @@ impl SweepChart {
             overloaded: &values.overloaded,
             verdicts,
         };
-        let plots = drawing.plots();
+        let plots = self.plots_of_panels(&drawing);
         let note =
             self.operations_note(values) + &self.note(&drawing) + &describe_verdicts(verdicts) + &self.caveats_note(values);
         let mut chart = Chart::new(format!("{} by {}", self.subject(), plots[0].x.label), note, plots);
@@ -167,6 +173,25 @@ impl SweepChart {
             chart.renamed.extend((plain != shown).then_some((plain, shown)));
         }
         chart
+    }
+
+    /// `all` has the values of all panels.
+    fn plots_of_panels(&self, all: &Drawing<'_>) -> Vec<Plot> {
+        let size = self.layout.panel_size();
+        let plots_of = |panel: usize| {
+            let points = panel * size..(panel + 1) * size;
+            let y = Vec::from_iter(all.y.iter().map(|estimates| estimates[points.clone()].to_vec()));
+            let drawing = Drawing {
+                key_axis: all.key_axis.clone(),
+                x: all.x.map(|estimates| &estimates[points.clone()]),
+                y: &y,
+                overloaded: &all.overloaded[points.clone()],
+                verdicts: all.verdicts.get(points).unwrap_or_default(),
+                ..*all
+            };
+            drawing.plots(&caption_of_point(&self.layout.panel_keys, panel as u64))
+        };
+        (0..self.points().len() / size).flat_map(plots_of).collect()
     }
 
     /// The start of the title.
@@ -226,8 +251,7 @@ impl SweepChart {
                 Estimate::pooled_notes(estimates).into_iter().for_each(|note| footnotes.add(&name, note));
             }
         }
-        let unfinished =
-            (!unfinished.is_empty()).then(|| format!(" Beyond the end of the run: {}.", latency::list_places(&unfinished)));
+        let unfinished = (!unfinished.is_empty()).then(|| format!(" Beyond the end of the run: {}.", list_places(&unfinished)));
         unfinished.into_iter().chain(footnotes.lines().iter().map(|line| format!(" {MARK}\u{a0}{line}."))).collect()
     }
 
@@ -238,7 +262,7 @@ impl SweepChart {
             self.points().iter().zip(&values.unanswered).filter_map(|(point, share)| Some((point, (*share)?))).collect();
         unanswered.compact_sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
         let places = unanswered.iter().map(|(point, share)| format!("{} at {}", share.percentage(), place(point)));
-        let mut note = latency::describe_omissions(&places.collect::<Vec<_>>());
+        let mut note = describe_omissions(&places.collect::<Vec<_>>());
         let refused = self.points().iter().zip(&values.refused).filter_map(|(point, percent)| Some((point, (*percent)?)));
         if let Some((point, percent)) = refused.max_by(|one, other| one.1.total_cmp(&other.1))
             && self.y.iter().chain(&self.x).any(|shown| shown.latency_metric().is_some())

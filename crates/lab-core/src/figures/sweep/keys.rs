@@ -3,7 +3,7 @@
 use crate::figures::labels;
 use crate::sweep;
 use quorate_engine::time::SECOND;
-use quorate_figure::{Axis, Scale, Unit};
+use quorate_figure::{Axis, Caption, Scale, Unit};
 use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
 use quorate_scenario::units::parse_any_quantity;
 
@@ -96,7 +96,7 @@ pub fn describe_point(axes: &[sweep::Axis], point: u64) -> String {
 }
 
 /// Like [`describe_point`], but for the data of a figure, where a case has its name: `fanout 1, loss 10 %, wan`.
-pub fn name_point(axes: &[sweep::Axis], point: u64) -> String {
+pub(super) fn name_point(axes: &[sweep::Axis], point: u64) -> String {
     describe_point(&Vec::from_iter(axes.iter().map(sweep::Axis::without_labels)), point)
 }
 
@@ -115,6 +115,11 @@ pub(super) fn describe_for_legend(axes: &[sweep::Axis], point: u64) -> String {
         label if labels::is_symbol(&label) => format!("{label} = {value}"),
         label => format!("{label} {value}"),
     })
+}
+
+/// The texts of a line or a panel.
+pub(super) fn caption_of_point(axes: &[sweep::Axis], point: u64) -> Caption {
+    Caption { name: name_point(axes, point), label: describe_for_legend(axes, point) }
 }
 
 /// Builds the horizontal axis for a key whose numbers ascend, and returns the position of each value. Names are spaced evenly, as

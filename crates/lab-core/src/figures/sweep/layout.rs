@@ -1,13 +1,42 @@
-//! Arranges the points of a sweep into lines. One key varies along each line, and the others are fixed or tell the lines apart.
+//! Arranges the points of a sweep into lines and panels. One key varies along each line, and the others are fixed, or tell the
+//! lines or the panels apart.
 
 use super::SweepFigureOptions;
-use super::keys::{amounts, unquoted};
+use super::keys::{amounts, caption_of_point, unquoted};
+use crate::figures::Place;
 use crate::sweep::{self, Axis};
 use quorate_engine::collections::CompactSort;
 use quorate_scenario::suggest::did_you_mean;
 
 /// More lines than this are hard to tell apart.
 const LINES_MAX: u64 = 8;
+/// More panels than this do not fit a page.
+const PANELS_MAX: u64 = 16;
+
+/// What the horizontal axis shows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Abscissa {
+    /// The key of `--x`, or the first that is free.
+    Key,
+    /// A measure. The lines follow a key whose values are numbers, preferably rates.
+    Measure,
+    /// Something within the runs, such as time, so that each line has one point of the grid.
+    WithinRuns,
+}
+
+/// For a figure with a line for each point: the points that it shows, in its order.
+///
+/// # Errors
+/// Fails if `options` name a key or a value that the grid lacks, or if the lines or the panels would be too many.
+pub fn place_points(axes: &[Axis], options: &SweepFigureOptions) -> Result<Vec<(u64, Place)>, String> {
+    let layout = Layout::new(axes, options, Abscissa::WithinRuns)?;
+    let line_count = layout.line_count() as u64;
+    let place = |index: u64| Place {
+        line: caption_of_point(&layout.line_keys, index % line_count),
+        panel: caption_of_point(&layout.panel_keys, index / line_count),
+    };
+    Ok(layout.points.iter().copied().zip((0..).map(place)).collect())
+}
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Layout {
@@ -15,14 +44,15 @@ pub(super) struct Layout {
     pub(super) along: Option<Axis>,
     /// There is one line for each combination of the values of these keys.
     pub(super) line_keys: Vec<Axis>,
-    /// The numbers of the grid points, line by line.
+    /// Likewise for the panels.
+    pub(super) panel_keys: Vec<Axis>,
+    /// The numbers of the grid points, line by line and panel by panel.
     pub(super) points: Vec<u64>,
 }
 
 impl Layout {
-    /// If `is_x_measured`, `options.x` names no key, and the lines follow a key whose values are numbers, preferably rates.
-    pub(super) fn new(axes: &[Axis], options: &SweepFigureOptions, is_x_measured: bool) -> Result<Layout, String> {
-        if axes.is_empty() {
+    pub(super) fn new(axes: &[Axis], options: &SweepFigureOptions, abscissa: Abscissa) -> Result<Layout, String> {
+        if axes.is_empty() && abscissa != Abscissa::WithinRuns {
             return Err("this sweep varies no key, so there is no horizontal axis; run it with --vary KEY=A,B,C".to_string());
         }
         // `fixed_indices[axis]` is the index of the value that the axis is fixed to, or `None` if the axis varies in the figure.
@@ -38,17 +68,29 @@ impl Layout {
             })?);
         }
         let by_axes = options.by.iter().map(|key| find_key(axes, "--by", key)).collect::<Result<Vec<usize>, String>>()?;
-        let free_axes = || (0..axes.len()).filter(|axis| fixed_indices[*axis].is_none() && !by_axes.contains(axis));
+        let panel_axes =
+            options.panel_keys().map(|key| find_key(axes, "--panel", key)).collect::<Result<Vec<usize>, String>>()?;
+        let is_free = |axis: &usize| fixed_indices[*axis].is_none() && !by_axes.contains(axis) && !panel_axes.contains(axis);
+        let free_axes = || (0..axes.len()).filter(is_free);
         let along = match &options.x {
-            _ if is_x_measured => {
+            _ if abscissa == Abscissa::WithinRuns => None,
+            _ if abscissa == Abscissa::Measure => {
                 let numeric_axes = free_axes().filter_map(|axis| Some((axis, amounts(&axes[axis])?[0].is_per_second)));
                 numeric_axes.min_by_key(|(_, is_rate)| !is_rate).map(|(axis, _)| axis)
             }
             Some(key) => Some(find_key(axes, "--x", key)?),
             None => Some(free_axes().next().unwrap_or(0)),
         };
-        if let Some(axis) = along.filter(|axis| by_axes.contains(axis)) {
-            return Err(format!("{} cannot be both --x and --by", axes[axis].key));
+        let fixed_axes = (0..axes.len()).filter(|axis| fixed_indices[*axis].is_some() && axes[*axis].values.len() > 1);
+        let uses = [("--x", Vec::from_iter(along)), ("--by", by_axes.clone()), ("--panel", panel_axes.clone())];
+        let mut uses = Vec::from_iter(uses.into_iter().flat_map(|(flag, used)| used.into_iter().map(move |axis| (flag, axis))));
+        uses.extend(fixed_axes.filter(|axis| panel_axes.contains(axis)).map(|axis| ("--at", axis)));
+        for (index, (flag, axis)) in uses.iter().enumerate() {
+            if let Some((other_flag, _)) = uses[..index].iter().find(|(_, other)| other == axis) {
+                let advice =
+                    if options.x.is_none() && *other_flag == "--x" { "; vary another key for the horizontal axis" } else { "" };
+                return Err(format!("{} cannot be both {other_flag} and {flag}{advice}", axes[*axis].key));
+            }
         }
         let other_free_axes: Vec<usize> = free_axes().filter(|axis| Some(*axis) != along).collect();
         let line_axes = match (by_axes.is_empty(), other_free_axes.first()) {
@@ -60,18 +102,15 @@ impl Layout {
             }
         };
         let line_keys: Vec<Axis> = line_axes.iter().map(|axis| axes[*axis].clone()).collect();
-        let line_count: u64 = line_keys.iter().map(|axis| axis.values.len() as u64).product();
-        if line_count > LINES_MAX {
-            let (key, value) = (&line_keys[0].key, &line_keys[0].values[0]);
-            return Err(format!(
-                "the figure would have {line_count} lines, but the limit is {LINES_MAX}; select one value with --at {key}={value}"
-            ));
-        }
+        let panel_keys: Vec<Axis> = panel_axes.iter().map(|axis| axes[*axis].clone()).collect();
+        let line_count = count_combinations(&line_keys, "lines", LINES_MAX)?;
+        let panel_count = count_combinations(&panel_keys, "panels", PANELS_MAX)?;
         let order = along.map_or(vec![0], |axis| ascending_order(&axes[axis]));
         let mut value_indices: Vec<usize> = fixed_indices.iter().map(|index| index.unwrap_or(0)).collect();
         let mut points = Vec::new();
-        for line in 0..line_count {
-            for (axis, index) in line_axes.iter().zip(sweep::value_indices(&line_keys, line)) {
+        let keys = [&panel_keys[..], &line_keys].concat();
+        for line in 0..panel_count * line_count {
+            for (axis, index) in panel_axes.iter().chain(&line_axes).zip(sweep::value_indices(&keys, line)) {
                 value_indices[*axis] = index;
             }
             for index in &order {
@@ -81,7 +120,7 @@ impl Layout {
         }
         let sorted =
             |axis: &Axis| Axis { values: order.iter().map(|index| axis.values[*index].clone()).collect(), ..axis.clone() };
-        Ok(Layout { along: along.map(|axis| sorted(&axes[axis])), line_keys, points })
+        Ok(Layout { along: along.map(|axis| sorted(&axes[axis])), line_keys, panel_keys, points })
     }
 
     /// The number of points of each line.
@@ -89,9 +128,27 @@ impl Layout {
         self.along.as_ref().map_or(1, |axis| axis.values.len())
     }
 
+    /// The number of lines in each panel.
     pub(super) fn line_count(&self) -> usize {
-        self.points.len() / self.line_length()
+        self.line_keys.iter().map(|axis| axis.values.len()).product()
     }
+
+    /// The number of points in each panel.
+    pub(super) fn panel_size(&self) -> usize {
+        self.line_count() * self.line_length()
+    }
+}
+
+fn count_combinations(keys: &[Axis], noun: &str, limit: u64) -> Result<u64, String> {
+    let count = keys.iter().fold(1u64, |count, axis| count.saturating_mul(axis.values.len() as u64));
+    if count <= limit {
+        return Ok(count);
+    }
+    let (key, value) = (&keys[0].key, &keys[0].values[0]);
+    let alternative = if limit == LINES_MAX && keys.len() > 1 { format!(", or add --panel {key}") } else { String::new() };
+    Err(format!(
+        "the figure would have {count} {noun}, but the limit is {limit}; select one value with --at {key}={value}{alternative}"
+    ))
 }
 
 /// Returns the indices of the values, sorted by their numbers if they have any.
@@ -106,6 +163,9 @@ fn ascending_order(axis: &Axis) -> Vec<usize> {
 pub(super) fn find_key(axes: &[Axis], flag: &str, key: &str) -> Result<usize, String> {
     let keys = || axes.iter().map(|axis| axis.key.as_str());
     keys().position(|known| known == key).ok_or_else(|| {
+        if axes.is_empty() {
+            return format!("{flag} {key}: no key is varied; add --vary {key}=A,B");
+        }
         let listed = keys().collect::<Vec<_>>().join(", ");
         format!("{flag} {key}: this sweep does not vary that key{}; it varies {listed}", did_you_mean(key, keys()))
     })

@@ -4,10 +4,11 @@ use super::SweepChart;
 use super::keys::{amounts, describe_briefly, name_point};
 use super::shown::{Shown, bounded_metric, comparison};
 use super::verdicts::{culprits, verdict_marks};
+use crate::figures::labels::unit_label;
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
 use crate::sweep::PointVerdict;
-use quorate_figure::{Axis, Basis, Bound, Curve, Mark, NEUTRAL, Plot, Point, Scale};
+use quorate_figure::{Axis, Basis, Bound, Caption, Curve, Mark, NEUTRAL, Plot, Point, Scale};
 use quorate_run::measure::Estimate;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::metrics::Unit;
@@ -41,10 +42,9 @@ pub(super) fn group_by_axis(measures: &[Shown]) -> Vec<Vec<usize>> {
     for (index, shown) in measures.iter().enumerate() {
         // A formula is there to be compared with the measure before it, and a plain number may be a share.
         let (unit, is_per_second, _) = kind(index);
-        let is_formula = matches!(shown, Shown::Measure(measure) if measure.is_formula());
         let is_modelled = |other: usize| {
             let has_unit = kind(other).0 == unit || (kind(other).0, unit) == (Unit::Ratio, Unit::Count);
-            is_formula && other + 1 == index && has_unit && kind(other).1 == is_per_second
+            is_formula(shown) && other + 1 == index && has_unit && kind(other).1 == is_per_second
         };
         let modelled = groups.iter().position(|group| group.iter().copied().any(is_modelled));
         match modelled.or_else(|| groups.iter().position(|group| kind(group[0]) == kind(index))) {
@@ -56,10 +56,29 @@ pub(super) fn group_by_axis(measures: &[Shown]) -> Vec<Vec<usize>> {
 }
 
 impl Drawing<'_> {
-    pub(super) fn plots(&self) -> Vec<Plot> {
-        let groups = group_by_axis(&self.chart.y);
+    /// The plots of the panel with this caption, whose values the drawing has.
+    pub(super) fn plots(&self, panel: &Caption) -> Vec<Plot> {
+        let (measures, axis_sets) = (&self.chart.y, group_by_axis(&self.chart.y));
+        let shares_plot = |_: &usize, next: &usize| !self.chart.has_panel_for_each_measure || is_formula(&measures[*next]);
+        let groups = Vec::from_iter(axis_sets.iter().flat_map(|set| set.chunk_by(shares_plot)).map(<[usize]>::to_vec));
         let samples: Vec<Vec<Option<Point>>> = (0..self.y.len()).map(|measure| self.samples(measure, &groups)).collect();
-        let mut plots: Vec<Plot> = groups.iter().map(|group| self.plot(group, &groups, &samples)).collect();
+        let mut plots: Vec<Plot> = Vec::new();
+        for group in &groups {
+            let axes_index = axis_sets.iter().position(|set| set.contains(&group[0])).expect("the sets have all measures");
+            let (mut plot, mut caption) = (self.plot(group, &groups, &samples), panel.clone());
+            if self.chart.has_panel_for_each_measure {
+                let set = &axis_sets[axes_index];
+                let (axis_label, labels) = split_labels(&Vec::from_iter(set.iter().map(|index| &measures[*index])));
+                let label = labels[set.iter().position(|index| *index == group[0]).unwrap_or(0)].clone();
+                caption = caption.join(", ", &Caption { name: measures[group[0]].name(), label });
+                plot.y.label = axis_label;
+            }
+            if self.chart.fits_laws {
+                let is_complete = self.y.iter().flatten().all(|one| one.coverage.never + one.coverage.undefined == 0);
+                fit_laws(&mut plot, !self.chart.layout.line_keys.is_empty(), is_complete, &panel.label);
+            }
+            plots.push(plot.in_panel(&caption, axes_index));
+        }
         let plot_of = |measure: usize| groups.iter().position(|group| group.contains(&measure)).unwrap_or(0);
         for (name, measure) in &self.chart.bounds {
             self.add_bound(&mut plots[plot_of(*measure)], name, &samples[*measure]);
@@ -115,7 +134,7 @@ impl Drawing<'_> {
                 varied.as_ref().map(|all| (all[step].value, all[step].axis(String::new(), Scale::Linear).unit_name()));
             Some(sample)
         };
-        (0..layout.points.len()).map(sample).collect()
+        (0..layout.panel_size()).map(sample).collect()
     }
 
     /// The finite coordinate of a value, with its bar. That of an unfinished run starts at what it exceeds, and has no end.
@@ -187,13 +206,6 @@ impl Drawing<'_> {
         // The arrow of an unfinished value needs room above it.
         let unfinished = group.iter().flat_map(|index| &self.y[*index]).filter(|estimate| estimate.reading().is_never());
         plot.y.included_values.extend(unfinished.filter_map(|estimate| Some(estimate.coverage.exceeded? * 1.1)));
-        if self.chart.fits_laws {
-            fit_laws(
-                &mut plot,
-                has_lines,
-                self.y.iter().flatten().all(|estimate| estimate.coverage.never + estimate.coverage.undefined == 0),
-            );
-        }
         plot
     }
 
@@ -217,6 +229,10 @@ impl Drawing<'_> {
             plot.curves.push(curve.with_legend(Some(name.clone())));
         }
     }
+}
+
+fn is_formula(shown: &Shown) -> bool {
+    matches!(shown, Shown::Measure(measure) if measure.is_formula())
 }
 
 fn has_value(sample: &Point) -> bool {
@@ -250,24 +266,24 @@ fn split_labels(measures: &[&Shown]) -> (String, Vec<String>) {
     if quantities.iter().all(|quantity| *quantity == quantities[0]) {
         return (quantities[0].clone(), statistics.into_iter().collect::<Option<_>>().filter(is_distinct).unwrap_or(labels));
     }
-    let kind = match measures[0].unit() {
-        _ if measures[0].per_second().is_some() => "rate",
-        Unit::Seconds => "time",
-        Unit::Bytes => "size",
-        Unit::Ratio => "share",
-        Unit::Count => "number",
-    };
-    (kind.to_string(), labels)
+    (unit_label(measures[0].unit(), measures[0].per_second().is_some()).to_string(), labels)
 }
 
 /// Replaces each line of a cost by the number of nodes with the common law that fits it closely, if there is one. A free exponent
 /// would also fit a logarithm or a bounded cost.
-fn fit_laws(plot: &mut Plot, has_lines: bool, is_complete: bool) {
+fn fit_laws(plot: &mut Plot, has_lines: bool, is_complete: bool, panel_label: &str) {
     let mut laws = Vec::new();
     for curve in &mut plot.curves {
         let points = curve.points.clone();
         if !has_lines {
             (curve.name, curve.legend) = ("measured".to_string(), Some("measured".to_string()));
+        }
+        // Each panel has its own laws, and all share the legend.
+        if !panel_label.is_empty() {
+            curve.legend = curve
+                .legend
+                .as_ref()
+                .map(|line| if has_lines { format!("{panel_label}, {line}") } else { panel_label.to_string() });
         }
         // Large systems are the likeliest to run out of time, so a fit to the remaining runs would be too flat.
         let Some(law) = ScalingLaw::fit_with_constant(&points).filter(|_| is_complete) else {

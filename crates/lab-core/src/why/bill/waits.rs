@@ -114,6 +114,9 @@ fn resolve_waits(
     answer: &EventValues,
     query: Option<&Query>,
 ) -> Result<(Vec<Wait>, u64), &'static str> {
+    if matches!(query, Some(Query::Arrivals { .. })) {
+        return Err("has a wait for each replica; ask for spread(…), with node = N for one of them");
+    }
     let measured = answer.waits.as_ref().filter(|waits| !waits.is_empty()).ok_or("has no wait that ended in this run")?;
     let (replicas, steps) = match query {
         None => (None, ChunkMap::new()),

@@ -1,6 +1,6 @@
 //! Draws a bar chart of how an update spreads: the number of replicas that hold it ("holders") after each round of time.
 
-use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
+use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::time::Nanos;
 use quorate_scenario::numbers::{format_count, format_nanos};
 
@@ -8,9 +8,9 @@ const BAR_COLUMNS: u64 = 44;
 const ROWS_MAX: usize = 20;
 
 /// Selects the last acknowledged update that was not superseded and is still on a live replica. Falls back to the last update.
-pub fn update_to_show(convergence: &ConvergenceOutcome) -> Option<&UpdateCoverage> {
+pub fn update_to_show(updates: &[UpdateCoverage]) -> Option<&UpdateCoverage> {
     let is_current = |update: &&UpdateCoverage| update.acknowledged && !update.superseded && !update.gone;
-    convergence.updates.iter().rfind(is_current).or(convergence.updates.last())
+    updates.iter().rfind(is_current).or(updates.last())
 }
 
 /// Draws the full chart, with a row for each round in which the number of holders changed. `...` marks skipped rounds.

@@ -151,7 +151,7 @@ impl RunReport<'_> {
         if let Some(after_heal) = convergence.after_heal {
             section.add_text(format!("{} after the last heal, restart or resume", format_nanos(after_heal)));
         }
-        if let Some(update) = curve::update_to_show(convergence).filter(|_| self.plan.nodes > 1) {
+        if let Some(update) = curve::update_to_show(&convergence.updates).filter(|_| self.plan.nodes > 1) {
             let update_name = if convergence.updates.len() == 1 { "the update" } else { "the last update" };
             let caption = format!("nodes that hold {update_name} ({}, made at {}):", update.update, format_nanos(update.at.0));
             section.parts.push(Part::Drawing(caption, curve::full_chart(update, self.plan.nodes, round_length)));

@@ -1,6 +1,8 @@
 //! `quorate plot`: reads a result, a sweep, a scenario or a table, runs it if necessary, and writes a figure.
 //! [`quorate_lab_core::figures`] draws it.
 
+mod distribution;
+mod run_groups;
 mod runs;
 mod sweep;
 mod table;
@@ -10,12 +12,14 @@ use crate::flags::{PlotFlags, PlotKind, PlotWidth};
 use crate::loading::Loader;
 use crate::loading::subject::{self, Subject};
 use crate::sweeps::request::SweepRequest;
-use crate::terminal::{CliError, Status, print};
+use crate::terminal::{CliError, PathText, Status, print};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Width};
-use quorate_run::measure::{Caveats, Concern, RunNotes};
+use quorate_lab_core::sweep::Axis;
+use quorate_run::measure::{Caveats, Concern};
 use quorate_scenario::expect::mentions_duration;
 use std::io::IsTerminal;
+pub(super) use sweep::{check_figure, stored_measures};
 
 /// Only the figure of a sweep can draw the bound of an expectation.
 const NAMED_BOUND: &str = "--bound with a name instead of a value";
@@ -52,21 +56,26 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
 
 /// Draws the figure that the flags describe, and writes no file.
 pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, CliError> {
+    check_kind(flags)?;
     let Drawn { mut chart, data, digest } = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
         Subject::Table(path) => table::draw_table(loader, flags, &path)?,
-        Subject::Scenario(path) => match SweepRequest::read(&path, &flags.set, &flags.vary, &flags.y)? {
-            request if wants_sweep_figure(flags, &request) => sweep::draw_scenario(loader, flags, request)?,
-            request => runs::draw_scenario(loader, flags, &request)?,
-        },
+        Subject::Scenario(path) => {
+            let request = SweepRequest::read(&path, &flags.set, &flags.vary, &flags.y)?;
+            match request.axes()? {
+                axes if is_by_key(flags, &axes) => sweep::draw_scenario(loader, flags, request)?,
+                axes => runs::draw_scenario(loader, flags, &request, &axes)?,
+            }
+        }
         Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder)?,
     };
     // The no-break space keeps the digest on the line of its name.
     chart.corner_text =
         flags.digest.then(|| format!("quorate {}, digest\u{a0}{digest}", crate::built_in::version::short_commit()));
     chart.width = match flags.width {
-        PlotWidth::Single => Width::Single,
-        PlotWidth::Double => Width::Double,
+        Some(PlotWidth::Single) => Width::Single,
+        Some(PlotWidth::Double) => Width::Double,
+        None => chart.natural_width(),
     };
     let appearance = flags.appearance.appearance();
     let mut data = data.unwrap_or_else(|| chart.clone());
@@ -77,16 +86,21 @@ pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, 
     Ok(Figure { svg: chart.to_svg(), csv })
 }
 
-/// Whether to draw a metric as a function of a varied key.
-fn wants_sweep_figure(flags: &PlotFlags, request: &SweepRequest) -> bool {
-    !request.vary.is_empty() && matches!(flags.kind, None | Some(PlotKind::Sweep))
+/// Whether the figure shows measures as functions of a varied key. Otherwise, it has a line for each point.
+fn is_by_key(flags: &PlotFlags, axes: &[Axis]) -> bool {
+    let has_only_panels = axes.iter().all(|axis| flags.panel.contains(&axis.key)) && flags.x.is_none() && flags.y.is_empty();
+    !axes.is_empty() && flags.kind().map_or(!has_only_panels, |kind| kind == PlotKind::Sweep)
 }
 
-fn distributed_metric(flags: &PlotFlags) -> Result<&str, CliError> {
-    match &flags.y[..] {
-        [metric] => Ok(metric),
-        _ => Err(CliError::Input("--kind cdf: name one metric, such as --y convergence.time".to_string())),
+fn check_kind(flags: &PlotFlags) -> Result<(), CliError> {
+    match flags.kind() {
+        Some(PlotKind::Cdf | PlotKind::Latency | PlotKind::Percentiles) => Ok(()),
+        _ => reject_flags(flags, "only --kind cdf, latency and percentiles show a distribution", &["--over"]),
     }
+}
+
+fn no_figure(flags: &PlotFlags, reason: &str) -> CliError {
+    CliError::Input(format!("{}: {reason}", flags.input.to_text()))
 }
 
 /// Rejects unusable output destinations before anything runs.
@@ -108,6 +122,7 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
         ("--x", flags.x.is_some()),
         ("--y", !flags.y.is_empty()),
         ("--by", !flags.by.is_empty()),
+        ("--over", flags.over.is_some()),
         ("--fit", flags.fit),
         ("--at", !flags.at.is_empty()),
         (NAMED_BOUND, flags.appearance.appearance().expectation_bounds().next().is_some()),
@@ -116,9 +131,7 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
     subject::reject_flags(&flags.input, reason, &given)
 }
 
-/// The caveats of the runs of a figure. `text` is the value that it shows, if the user wrote one.
-fn caveats_of_runs<'r>(runs: impl Iterator<Item = &'r RunNotes>, text: &str) -> Vec<String> {
-    let mut caveats = Caveats::default();
-    runs.for_each(|notes| caveats.add_run(0, &notes.caveats));
-    caveats.concerning(Concern::any(mentions_duration(text))).short_lines()
+/// The caveats of the runs that concern a figure. `measures` are those that it shows, if the user wrote any.
+fn caveat_lines(caveats: &Caveats, measures: &[String]) -> Vec<String> {
+    caveats.concerning(Concern::any(measures.iter().any(|text| mentions_duration(text)))).short_lines()
 }

@@ -1,0 +1,90 @@
+//! The runs behind the lines of a figure. A stored result lacks most of what figures need, so its runs are repeated.
+
+use super::{Drawn, caveat_lines};
+use crate::resources::parallel::check_job_count;
+use crate::running::repetition::warn_unless_repeating;
+use crate::running::seeds::{RunError, stream_seeds};
+use crate::terminal::CliError;
+use quorate_engine::outcome::Digest;
+use quorate_lab_core::figures::{Chart, Group, Place, combined_digest};
+use quorate_run::measure::Caveats;
+use quorate_run::run::RunReport;
+use quorate_scenario::plan::Plan;
+
+/// All lists have one entry for each group, in the order of the figure.
+#[derive(Default)]
+pub(super) struct RunGroups<'a> {
+    /// A figure may make these measure more.
+    pub(super) plans: Vec<Plan>,
+    origins: Vec<Origin<'a>>,
+    /// Those of each run, once it has run.
+    pub(super) digests: Vec<Vec<Digest>>,
+    caveats: Caveats,
+}
+
+/// Which runs of a plan a group has.
+pub(super) struct Origin<'a> {
+    pub(super) place: Place,
+    pub(super) first_seed: u64,
+    /// `None` for a single run.
+    pub(super) seeds: Option<u64>,
+    pub(super) run_error: Box<RunError<'a>>,
+}
+
+impl<'a> RunGroups<'a> {
+    pub(super) fn add(&mut self, plan: Plan, origin: Origin<'a>) {
+        self.plans.push(plan);
+        self.origins.push(origin);
+    }
+
+    pub(super) fn set_default_seeds(&mut self, seeds: u64) {
+        self.origins.iter_mut().for_each(|origin| _ = origin.seeds.get_or_insert(seeds));
+    }
+
+    /// Runs each group. `extract` gets the index of the group, and `add` the extracts in the order of their seeds.
+    pub(super) fn fold<T: Send, Sum: Default + Send>(
+        &mut self,
+        threads: Option<u16>,
+        extract: impl Fn(usize, &RunReport<'_>) -> T + Sync,
+        add: impl Fn(&mut Sum, T) -> Result<(), CliError> + Sync,
+    ) -> Result<Vec<Group<Sum>>, CliError> {
+        let (mut groups, mut caveats) = (Vec::new(), Caveats::default());
+        self.digests.clear();
+        for (index, (plan, Origin { place, first_seed, seeds, run_error })) in self.plans.iter().zip(&self.origins).enumerate() {
+            warn_unless_repeating(seeds.map(|_| plan));
+            let (count, mut sum, mut digests) = (seeds.unwrap_or(1), Sum::default(), Vec::new());
+            check_job_count(count, "seeds")?;
+            let extract = |report: &RunReport<'_>| (extract(index, report), report.outcome.digest, report.run_caveats());
+            stream_seeds(plan, *first_seed, count, threads, run_error, extract, |(extract, digest, own_caveats)| {
+                caveats.add_run(0, &own_caveats);
+                digests.push(digest);
+                add(&mut sum, extract)
+            })?;
+            groups.push(Group { place: place.clone(), runs: sum });
+            self.digests.push(digests);
+        }
+        self.caveats = caveats;
+        Ok(groups)
+    }
+
+    /// Like [`RunGroups::fold`], but keeps each extract.
+    pub(super) fn collect<T: Send>(
+        &mut self,
+        threads: Option<u16>,
+        extract: impl Fn(usize, &RunReport<'_>) -> T + Sync,
+    ) -> Result<Vec<Group<Vec<T>>>, CliError> {
+        self.fold(threads, extract, |runs: &mut Vec<T>, run| {
+            runs.push(run);
+            Ok(())
+        })
+    }
+
+    /// Adds what is known of the runs to their chart. `measures` are those that it shows, if the user wrote any.
+    pub(super) fn finish(&self, mut chart: Chart, measures: &[String]) -> Drawn {
+        chart.add_caveats(caveat_lines(&self.caveats, measures));
+        let digests = self.digests.concat();
+        // As `quorate run` prints it.
+        let is_single = digests.len() == 1 && self.origins[0].seeds.is_none();
+        Drawn { chart, data: None, digest: if is_single { digests[0] } else { combined_digest(&digests) } }
+    }
+}
