@@ -145,8 +145,11 @@ impl Sweep {
 
     /// The sweep takes these runs as they are, instead of simulating them. Each point has those of its first seeds.
     #[must_use]
-    pub fn with_earlier_runs(self, earlier_runs: Vec<Vec<RunRow>>) -> Sweep {
+    pub fn with_earlier_runs(self, mut earlier_runs: Vec<Vec<RunRow>>) -> Sweep {
         assert_eq!(earlier_runs.len(), self.plans.len(), "each point has a list of runs");
+        for (plan, runs) in self.plans.iter().zip(&mut earlier_runs) {
+            PhaseProbe::adapt_earlier_rows(plan, runs, self.manifest.seeds);
+        }
         Sweep { earlier_runs, ..self }
     }
 

@@ -42,6 +42,15 @@ impl<'p> PhaseProbe<'p> {
         PhaseProbe { plan, number: number.filter(|_| count >= SEEDS_MIN && may_hide_phase(plan)) }
     }
 
+    /// Makes the first rows of an earlier set of runs equal to those of a set of `count`, or drops them if they lack their repetitions.
+    pub fn adapt_earlier_rows(plan: &Plan, rows: &mut Vec<RunRow>, count: u64) {
+        if count < SEEDS_MIN {
+            rows.iter_mut().for_each(|row| row.notes.shifted = None);
+        } else if (rows.len() as u64) < SEEDS_MIN && may_hide_phase(plan) {
+            rows.clear();
+        }
+    }
+
     /// Takes the place of [`Plan::for_seed`].
     pub fn plan_for(&self, seed: u64) -> Cow<'p, Plan> {
         let mut plan = self.plan.for_seed(seed);
