@@ -166,6 +166,34 @@ fn measures_with_other_units_get_their_own_plots() {
 }
 
 #[test]
+fn a_distribution_over_runs_leaves_out_the_runs_that_a_table_leaves_out() {
+    // In some runs, no node leads yet when the fault strikes.
+    let scenario = "name = 's'\nduration = '2s'\nnodes = 3\nprotocol = 'raft'\nnetwork.latency = '1ms'\n\
+        faults = [{ at = { uniform = ['100ms', '400ms'] }, crash = 'leader' }]\n";
+    let folder = TestFolder::with("s.toml", scenario);
+    folder.run(&words("sweep s.toml --seeds 20 --out sweep")).with_any_verdict();
+    let summary = rows(&folder.read("sweep/summary.csv"));
+    let median = number(summary.iter().find(|row| row["metric"] == "failover.leader").unwrap(), "p50");
+    for input in ["s.toml --seeds 20", "sweep"] {
+        let (_, data) = draw(&folder, &format!("{input} --kind cdf --y failover.leader"), &[]);
+        assert_eq!(number(data.iter().find(|row| number(row, "y") >= 0.5).unwrap(), "x"), median);
+        assert!(number(&data[0], "undefined") > 0.0 && number(&data[data.len() - 1], "y") == 1.0, "{data:?}");
+    }
+}
+
+#[test]
+fn a_distribution_over_runs_is_marked_if_a_fixed_fault_biases_it() {
+    let scenario = "name = 's'\nduration = '6s'\nnodes = 3\nnetwork.latency = '1ms'\nfaults = [{ at = '3s', crash = 'leader' }]\n\
+        protocol.raft = { heartbeat = '500ms', election-min = '1s', election-max = '1200ms' }\n";
+    let folder = TestFolder::with("s.toml", scenario);
+    folder.run(&words("sweep s.toml --seeds 20 --out sweep")).with_any_verdict();
+    for input in ["s.toml --seeds 20", "sweep"] {
+        let (_, data) = draw(&folder, &format!("{input} --kind cdf --y failover.leader"), &[]);
+        assert_contains(&data[0]["caveats"], &["biased", "3.5s"]);
+    }
+}
+
+#[test]
 fn each_panel_has_the_values_of_its_own_figure() {
     let folder = TestFolder::with("s.toml", FLOOD);
     let grid = "--vary network.loss=0,0.1 --seeds 2";

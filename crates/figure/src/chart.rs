@@ -126,7 +126,8 @@ pub struct Basis {
     pub is_infinite: bool,
     /// The cells of the CSV from `exceeds` to `undefined`.
     pub cells: [String; 3],
-    pub caveats: Vec<String>,
+    /// `None` for those of the whole chart.
+    pub caveats: Option<Vec<String>>,
 }
 
 /// How a curve is drawn.

@@ -10,7 +10,12 @@ const HEADER: &str = "panel,line,x,y,low,high,x_low,x_high,x_unit,y_unit,varied,
 pub(crate) fn format_csv(chart: &Chart) -> String {
     let mut text = String::from(HEADER);
     let line_end = |basis: Option<&Basis>| match basis {
-        Some(Basis { runs, cells, caveats, .. }) => format!("{runs},{},{}\n", cells.join(","), cell(&caveats.join("; "))),
+        Some(Basis { runs, cells, caveats: Some(caveats), .. }) => {
+            format!("{runs},{},{}\n", cells.join(","), cell(&caveats.join("; ")))
+        }
+        Some(Basis { runs, cells, caveats: None, .. }) => {
+            format!("{runs},{},{}\n", cells.join(","), cell(&chart.caveats.join("; ")))
+        }
         None => format!(",,,,{}\n", cell(&chart.caveats.join("; "))),
     };
     for plot in &chart.plots {

@@ -47,6 +47,7 @@ pub(crate) fn entries(chart: &Chart) -> Vec<Entry<'_>> {
 /// Draws the legend below `y`, and returns the y coordinate of its bottom edge.
 pub(crate) fn draw_legend(canvas: &mut Canvas, chart: &Chart, mut y: i32) -> i32 {
     let mut entries = entries(chart);
+    let is_renamed = entries.iter().any(|entry| chart.renamed.iter().any(|(old, _)| *old == entry.text));
     for entry in &mut entries {
         if let Some((_, text)) = chart.renamed.iter().rfind(|(old, _)| *old == entry.text) {
             entry.text.clone_from(text);
@@ -54,7 +55,7 @@ pub(crate) fn draw_legend(canvas: &mut Canvas, chart: &Chart, mut y: i32) -> i32
     }
     entries.retain(|entry| !entry.text.is_empty());
     // A single curve needs no legend, because the label of the vertical axis suffices.
-    if entries.is_empty() || (entries.len() == 1 && chart.renamed.is_empty()) {
+    if entries.is_empty() || (entries.len() == 1 && !is_renamed) {
         return y;
     }
     let mut x = MARGIN;

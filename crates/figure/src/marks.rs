@@ -62,7 +62,12 @@ fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, is_light:
         };
         let mut upper = edge(|(_, high)| high);
         upper.reverse();
-        return canvas.polygon(&[edge(|(low, _)| low), upper].concat(), colour, 22);
+        canvas.polygon(&[edge(|(low, _)| low), upper].concat(), colour, 22);
+        for (point, (low, high)) in intervals() {
+            let open_ends = [(low, area.bottom, 1), (high, area.top, -1)].into_iter().filter(|(end, ..)| end.is_infinite());
+            open_ends.for_each(|(_, y, down)| draw_cap(canvas, (area.x_of(point.x), y), (0, down), 40, colour));
+        }
+        return;
     }
     for point in &curve.points {
         for (interval, is_along_x) in [(point.interval, area.is_horizontal), (point.x_interval, true)] {

@@ -14,7 +14,7 @@ pub struct Appearance {
     pub note: Option<String>,
     pub x: AxisAppearance,
     pub y: AxisAppearance,
-    /// Texts `OLD=NEW`, which rename entries of the legend. An empty text removes the legend.
+    /// Texts `OLD=NEW`, which rename entries of the legend, and panels. An empty text removes the legend.
     pub legend: Vec<String>,
     pub bounds: Vec<BoundRequest>,
 }
@@ -118,7 +118,7 @@ impl Appearance {
         let (labels, plots) = (self.y.labels.len(), axes_indices.iter().max().map_or(0, |last| last + 1));
         if labels > plots {
             return Err(format!(
-                "--y-label: there are {labels} labels, but the figure has only {plots}; give one for each panel"
+                "--y-label: there are {labels} labels, but the figure has only {plots}; give one for each vertical axis. Panels share theirs; --legend renames them"
             ));
         }
         let (mut x_axes, mut y_axes): (Vec<_>, Vec<_>) = chart.plots.iter_mut().map(|plot| (&mut plot.x, &mut plot.y)).unzip();
@@ -127,9 +127,21 @@ impl Appearance {
         let x_labels = x_axes.into_iter().zip(self.x.labels.iter().cycle());
         let y_labels = y_axes.into_iter().zip(axes_indices).filter_map(|(axis, index)| Some((axis, self.y.labels.get(index)?)));
         x_labels.chain(y_labels).for_each(|(axis, label)| axis.label.clone_from(label));
-        let entries = chart.legend();
+        let mut entries = chart.legend();
+        let legend_length = entries.len();
+        for panel in chart.plots.iter().filter_map(|plot| plot.panel.as_ref()) {
+            entries.extend((!entries.contains(&panel.caption.label)).then(|| panel.caption.label.clone()));
+        }
         for text in &self.legend {
-            chart.renamed.extend(renamings(text, &entries)?);
+            // Removing the legend leaves the captions.
+            chart.renamed.extend(renamings(text, &entries[..if text.is_empty() { legend_length } else { entries.len() }])?);
+        }
+        for caption in chart.plots.iter_mut().filter_map(|plot| Some(&mut plot.panel.as_mut()?.caption)) {
+            if let Some((_, new)) =
+                chart.renamed.iter().rfind(|(old, _)| *old == caption.label).filter(|(_, new)| !new.is_empty())
+            {
+                caption.label.clone_from(new);
+            }
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointVerdict};
-use quorate_run::measure::{Estimate, Measure};
+use quorate_run::measure::{Estimate, Measure, RunRow};
 use quorate_run::run::SpillFile;
 use quorate_run::run::run_set::RunSet;
 use quorate_scenario::expect::{MetricRef, Statistic, VerdictStatus};
@@ -15,7 +15,7 @@ pub(crate) const FAILED: &str = "failed";
 /// What to measure at one point.
 pub struct PointMeasures {
     pub(crate) point: u64,
-    pub(crate) measures: Vec<Measure>,
+    pub measures: Vec<Measure>,
     /// The values of the varied keys, which a formula reads like metrics.
     pub(crate) keys: Vec<(&'static str, Option<f64>)>,
 }
@@ -66,11 +66,13 @@ impl PointMeasures {
 }
 
 impl PointEstimator {
-    pub fn add_block(&mut self, block: StoredBlock<'_>) -> io::Result<()> {
+    /// `inspect` also gets each run.
+    pub fn add_block(&mut self, block: StoredBlock<'_>, mut inspect: impl FnMut(&RunRow)) -> io::Result<()> {
         self.cursor.visit(block, |run, _| {
             if let Some((FAILED, failed)) = run.metrics.first_mut() {
                 *failed = Some(f64::from(run.verdict == VerdictStatus::Failed));
             }
+            inspect(run);
             self.runs.add_run(run)
         })
     }

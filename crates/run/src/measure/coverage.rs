@@ -126,7 +126,9 @@ impl Coverage {
         self.add_waits(other.waits, other.oldest_wait);
         self.shares.iter_mut().zip(other.shares).for_each(|(share, more)| share.add(more));
         if let Some((faults, runs)) = other.biased {
-            self.biased.get_or_insert((faults, 0)).1 += runs;
+            let (known, known_runs) = self.biased.unwrap_or((faults, 0));
+            // A range that is shorter than a period leaves the bias in place.
+            self.biased = Some((if faults.period > known.period { faults } else { known }, known_runs + runs));
         }
     }
 

@@ -126,6 +126,13 @@ impl Estimate {
         unfinished.into_iter().chain(coverage.remarks()).chain(caveats.short_lines()).collect()
     }
 
+    /// Of the [`Estimate::pooled_notes`], the one on faults whose fixed time biases the values.
+    pub fn pooled_note_on_phase(estimates: &[Estimate]) -> Option<String> {
+        let mut coverage = Coverage::default();
+        estimates.iter().for_each(|estimate| coverage.merge(&estimate.coverage));
+        coverage.remark_on_phase()
+    }
+
     /// [`MARK`], or nothing if there are no notes.
     pub fn mark(&self) -> &'static str {
         if self.caveats.is_empty() && self.remarks().is_empty() { "" } else { MARK }

@@ -66,7 +66,7 @@ pub struct Measure {
 
 impl Measure {
     /// Without the protocol, only its name shows that a metric is a latency.
-    fn new(aggregate: Aggregate, formula: Formula, protocol: Option<&Protocol>) -> Measure {
+    pub fn new(aggregate: Aggregate, formula: Formula, protocol: Option<&Protocol>) -> Measure {
         let inputs = formula.inputs();
         let sources: Vec<MetricRef> = inputs.iter().flat_map(MetricRef::inputs).collect();
         let is_share =
@@ -274,7 +274,7 @@ impl Measure {
     }
 
     /// The value of one run.
-    pub(crate) fn read(&self, run: &RunRow) -> Reading {
+    pub fn read(&self, run: &RunRow) -> Reading {
         // A pooled quantile takes its values from the latencies.
         let is_censored = self.is_bounded && !matches!(self.aggregate, Aggregate::Pooled(..));
         let reading_of = |metric: &MetricRef| if is_censored { run.bounded_reading(metric) } else { run.reading(metric) };

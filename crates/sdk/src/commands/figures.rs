@@ -9,7 +9,7 @@ use crate::loading::subject::Subject;
 use crate::loading::{Loader, Permission};
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
-use crate::sweeps::with_source;
+use crate::sweeps::{plan_sweep, with_source};
 use crate::terminal::{CliError, PathText, SourceTexts, Status, print, print_to_stderr, shell_quoted};
 use quorate_lab_core::sweep::Sweep;
 use quorate_scenario::suggest::did_you_mean;
@@ -21,9 +21,14 @@ pub(super) fn plan_figures(request: &mut SweepRequest, out: &Path) -> Result<Vec
     let figures = named_figures(&request.texts, &request.set, out)?;
     let folder = FigureFolder::of(out);
     figures.iter().flat_map(|figure| file_names(&figure.name)).try_for_each(|name| folder.refuse_foreign(&name))?;
+    measure_figures(request, &figures)?;
+    Ok(figures)
+}
+
+fn measure_figures(request: &mut SweepRequest, figures: &[NamedFigure]) -> Result<(), CliError> {
     let axes = request.axes()?;
     request.drawn_measures = figures.iter().flat_map(|figure| plot::stored_measures(&figure.flags, &axes)).collect();
-    Ok(figures)
+    Ok(())
 }
 
 /// Fails if a figure does not suit the sweep, which has yet to run.
@@ -37,6 +42,20 @@ pub(super) fn check_figures(figures: &[NamedFigure], request: &SweepRequest, swe
                 error.reason()
             ))
         })?;
+    }
+    Ok(())
+}
+
+/// Warns of a figure that does not suit the grid of its file. That is no error, because `--vary` may complete the grid.
+pub(super) fn warn_of_unfit_figures(loader: &Loader, mut request: SweepRequest) -> Result<(), CliError> {
+    let figures = named_figures(&request.texts, &request.set, &request.file)?;
+    if figures.is_empty() {
+        return Ok(());
+    }
+    measure_figures(&mut request, &figures)?;
+    let sweep = plan_sweep(loader, &request, &request.design.columns)?;
+    if let Err(error) = check_figures(&figures, &request, &sweep) {
+        print_to_stderr(&format!("{}: warning: {}\n", request.texts.name, error.reason()));
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! `quorate validate`: checks scenario and table files without running them.
 
+use super::figures::warn_of_unfit_figures;
 use crate::files::scenario_files;
 use crate::flags::ValidateFlags;
-use crate::loading::figures::named_figures;
 use crate::loading::table_plan::{self, TableChanges};
 use crate::loading::{Loader, ScenarioInput};
 use crate::sweeps::request::SweepRequest;
@@ -86,7 +86,6 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
 /// Checks each case at each value of the keys that the file varies.
 fn validate_points(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
     let request = SweepRequest::read(path, sets, &[], &[])?;
-    named_figures(&request.texts, sets, path)?;
     let mut valid = ValidFile::default();
     for sets in sets_of_points(&request)? {
         let scenario = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts);
@@ -104,6 +103,7 @@ fn validate_points(loader: &Loader, path: &Path, sets: &[String]) -> Result<Vali
         valid.workloads.extend(workload.filter(|workload| !valid.workloads.contains(workload)));
         valid.name = plan.name;
     }
+    warn_of_unfit_figures(loader, request)?;
     Ok(Validity::Valid(valid))
 }
 

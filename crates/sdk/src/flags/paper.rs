@@ -18,7 +18,7 @@ pub(crate) struct AppearanceFlags {
     /// Label of the vertical axis. Repeat it for the further panels.
     #[arg(long, value_name = "TEXT")]
     y_label: Vec<String>,
-    /// Rename entries of the legend, such as --legend raft=Raft,pbft=PBFT. An empty new name removes the entry, and "" the legend.
+    /// Rename entries of the legend or panels, such as --legend raft=Raft,pbft=PBFT. An empty new name removes the entry, and "" the legend.
     /// Can be repeated.
     #[arg(long, value_name = "OLD=NEW")]
     legend: Vec<String>,

@@ -2,6 +2,7 @@
 
 use crate::terminal::{CliError, PathText};
 use quorate_run::run::plan_runs::PlanRuns;
+use quorate_run::run::run_set::RunSet;
 use quorate_scenario::plan::Plan;
 use std::io;
 
@@ -11,6 +12,11 @@ pub(crate) const RESULTS_IN_MEMORY_BYTES: usize = 8 << 20;
 pub(crate) fn accumulator(plan: &Plan) -> PlanRuns<'_> {
     // The file is created by the first write. It has no name, so it disappears even if the process is killed.
     PlanRuns::new(plan, RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0))
+}
+
+/// Takes runs for measures, without expectations.
+pub(crate) fn run_set() -> RunSet<'static> {
+    RunSet::new(&[], None, RESULTS_IN_MEMORY_BYTES, Box::new(tempfile::spooled_tempfile(0)))
 }
 
 pub(crate) fn error(error: io::Error) -> CliError {

@@ -1,5 +1,6 @@
 //! Runs many seeds on all cores, for a verdict, a figure or a search.
 
+use super::seed_tally::SeedRange;
 use crate::resources::executor::{self, RESULTS_PER_THREAD, run_until, stop_if};
 use crate::resources::parallel::{check_job_count, stream_jobs};
 use crate::resources::spill;
@@ -102,21 +103,31 @@ pub(crate) fn extract_from_seeds<T: Send>(
 ) -> Result<Vec<T>, CliError> {
     check_job_count(seeds, "seeds")?;
     let mut extracts = Vec::new();
-    stream_seeds(plan, first_seed, seeds, threads, run_error, extract, |extract| {
-        extracts.push(extract);
-        Ok(())
-    })?;
+    let range = SeedRange { first: first_seed, count: seeds };
+    stream_seeds(
+        plan,
+        range,
+        false,
+        threads,
+        run_error,
+        |report, _| extract(report),
+        |extract| {
+            extracts.push(extract);
+            Ok(())
+        },
+    )?;
     Ok(extracts)
 }
 
-/// Like [`extract_from_seeds`], but passes the extracts to `consume` in the order of their seeds, and keeps none.
+/// Like [`extract_from_seeds`], but passes the extracts to `consume` in the order of their seeds, and keeps none. With `makes_rows`,
+/// `extract` also gets the row of each run.
 pub(crate) fn stream_seeds<T: Send>(
     plan: &Plan,
-    first_seed: u64,
-    seeds: u64,
+    SeedRange { first: first_seed, count: seeds }: SeedRange,
+    makes_rows: bool,
     threads: Option<u16>,
     run_error: &RunError<'_>,
-    extract: impl Fn(&RunReport<'_>) -> T + Sync,
+    extract: impl Fn(&RunReport<'_>, Option<RunRow>) -> T + Sync,
     mut consume: impl FnMut(T) -> Result<(), CliError> + Send,
 ) -> Result<(), CliError> {
     if first_seed.checked_add(seeds.saturating_sub(1)).is_none() {
@@ -127,9 +138,10 @@ pub(crate) fn stream_seeds<T: Send>(
     }
     let run = |index| {
         let seed = first_seed + index;
-        let plan = plan.for_seed(seed);
+        let probe = PhaseProbe::new(plan, index, if makes_rows { seeds } else { 1 });
+        let plan = probe.plan_for(seed);
         let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
-        report.map(|report| extract(&report)).map_err(|failure| run_error(seed, &failure))
+        report.map(|report| extract(&report, makes_rows.then(|| probe.row(&report)))).map_err(|failure| run_error(seed, &failure))
     };
     stream_jobs(threads, seeds, "seeds", run, |extract| consume(extract).map(ControlFlow::Continue))
 }

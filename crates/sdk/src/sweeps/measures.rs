@@ -10,7 +10,7 @@ use quorate_lab_core::figures::sweep::source::SweepSource;
 use quorate_lab_core::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use quorate_lab_core::sweep::PointVerdict;
 use quorate_lab_core::sweep::point_measures::{PointEstimator, PointMeasures};
-use quorate_run::measure::estimate::Estimate;
+use quorate_run::measure::{Estimate, RunRow};
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
 pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<[Chart; 2], CliError> {
@@ -34,7 +34,7 @@ fn estimate_measures(results: &Results, measures: &[&SweepMeasure], points: &[u6
     let mut reader = results.reader(PointMeasures::columns(&results.manifest, points.iter().map(measures_at)));
     let mut lists = vec![Vec::new(); measures.len()];
     for measures in points.iter().map(measures_at) {
-        let estimates = read_point(results, &mut reader, measures)?.values().map_err(spill::error)?;
+        let estimates = read_point(results, &mut reader, measures, |_| {})?.values().map_err(spill::error)?;
         lists.iter_mut().zip(estimates).for_each(|(list, estimate)| list.push(estimate));
         progress.inc(1);
     }
@@ -48,15 +48,21 @@ pub(super) fn add_distributions(results: &Results, verdicts: &mut [PointVerdict]
     let mut reader = results.reader(PointMeasures::columns(&results.manifest, verdicts.iter().filter_map(measures_at)));
     for verdict in verdicts {
         if let Some(measures) = measures_at(verdict) {
-            read_point(results, &mut reader, measures)?.add_distributions_to(verdict).map_err(spill::error)?;
+            read_point(results, &mut reader, measures, |_| {})?.add_distributions_to(verdict).map_err(spill::error)?;
         }
     }
     Ok(())
 }
 
-fn read_point(results: &Results, reader: &mut Reader<'_>, measures: PointMeasures) -> Result<PointEstimator, CliError> {
+/// `inspect` also gets each run.
+pub(crate) fn read_point(
+    results: &Results,
+    reader: &mut Reader<'_>,
+    measures: PointMeasures,
+    mut inspect: impl FnMut(&RunRow),
+) -> Result<PointEstimator, CliError> {
     let point = measures.point();
     let mut estimator = measures.into_estimator(&results.manifest, spill::RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0));
-    reader.read_point(point, |block| estimator.add_block(block))?;
+    reader.read_point(point, |block| estimator.add_block(block, &mut inspect))?;
     Ok(estimator)
 }

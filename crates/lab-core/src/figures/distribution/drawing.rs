@@ -8,7 +8,7 @@ use crate::figures::group::{captioned_curve, panels};
 use crate::figures::labels::{capitalise, unit_label};
 use crate::figures::{Chart, Group, format_seed_count, is_overloaded, legend_entry, list_places, scale_for};
 use quorate_check::wording::join_with_and;
-use quorate_figure::{Axis, Caption, Curve, Mark, Plot, Scale, Unit};
+use quorate_figure::{Axis, Basis, Caption, Curve, Mark, Plot, Scale, Unit};
 use quorate_run::run::Unanswered;
 use quorate_scenario::numbers::{count_with_noun, format_count};
 
@@ -134,7 +134,13 @@ impl Drawing<'_> {
             caption.label.extend(large_share(pooled).map(|share| format!(" ({share} {})", variable.words.unfinished)));
         }
         let curve = captioned_curve(&caption, &format!("all {}s", variable.words.individual), 0, mark, points);
-        Curve { missing, ..curve }.listed_if(is_listed)
+        let mut curve = Curve { missing, ..curve }.listed_if(is_listed);
+        if variable.is_of_runs() {
+            let cells = [String::new(), pooled.unfinished_count.to_string(), runs.samples[index].undefined_count.to_string()];
+            curve.bases =
+                vec![Basis { runs: runs.run_count, cells, ..Basis::default() }; curve.points.len() + curve.missing.len()];
+        }
+        curve
     }
 
     fn title(&self) -> String {
@@ -168,13 +174,17 @@ impl Drawing<'_> {
 
     /// Names the curves that lack values, those with the largest share first.
     fn describe_gaps(&self) -> String {
-        let (mut unfinished, mut empty, mut has_recent) = (Vec::new(), Vec::new(), false);
-        for (variable, pooled) in self.figure.variables.iter().zip(&self.pooled) {
+        let (mut unfinished, mut undefined, mut empty, mut has_recent) = (Vec::new(), Vec::new(), Vec::new(), false);
+        for (index, (variable, pooled)) in self.figure.variables.iter().zip(&self.pooled).enumerate() {
             let own_caption = if self.figure.variables.len() > 1 { variable.legend.as_str() } else { "" };
             for (group, pooled) in self.groups.iter().zip(pooled) {
                 let place = Caption::plain(&place_of(group)).join(", ", &Caption::plain(own_caption)).label;
                 let counted = pooled.unfinished_count - pooled.recent_count;
                 has_recent |= counted > 0 && pooled.recent_count > 0;
+                let undefined_count = group.runs.samples[index].undefined_count;
+                if pooled.count > 0 && undefined_count > 0 {
+                    undefined.push(with_place(count_with_noun(undefined_count, "run"), &place));
+                }
                 if pooled.count == 0 {
                     empty.push(place);
                 } else if counted > 0 {
@@ -190,6 +200,7 @@ impl Drawing<'_> {
             text += &format!(" {effect}: {}.", list_places(&Vec::from_iter(unfinished.into_iter().map(|(_, text)| text))));
         }
         text.extend(has_recent.then_some(" A wait that is open at the end counts only against the times that it has outlasted."));
+        text.extend((!undefined.is_empty()).then(|| format!(" Without a value, and left out: {}.", list_places(&undefined))));
         text.extend((!empty.is_empty()).then(|| format!(" No values: {}.", list_places(&empty))));
         text
     }
@@ -217,5 +228,9 @@ fn large_share(pooled: &Pooled) -> Option<String> {
 fn describe_unfinished(pooled: &Pooled, words: &Words, place: &str) -> String {
     let counts = format!("{} of {}", format_count(pooled.unfinished_count), count_with_noun(pooled.count, words.individual));
     let share = large_share(pooled).map_or(String::new(), |share| format!(" ({share})"));
-    format!("{counts} {}{share}{}{place}", words.unfinished, if place.is_empty() { "" } else { " at " })
+    with_place(format!("{counts} {}{share}", words.unfinished), place)
+}
+
+fn with_place(text: String, place: &str) -> String {
+    if place.is_empty() { text } else { format!("{text} at {place}") }
 }

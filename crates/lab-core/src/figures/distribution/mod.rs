@@ -5,6 +5,7 @@ mod sample;
 mod variable;
 
 use super::{Chart, Group, OVERLOADED_METRIC};
+use quorate_run::measure::{Estimate, Measure, RunRow};
 use quorate_run::run::RunReport;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::events::Individuals;
@@ -88,10 +89,20 @@ pub fn measure_variables(
 }
 
 impl Meters {
+    /// The mean of each variable that is over runs, with the index of that variable.
+    pub fn means(&self) -> impl Iterator<Item = (usize, &Measure)> {
+        self.0
+            .iter()
+            .enumerate()
+            .filter_map(|(index, meter)| if let Meter::OfRun(mean) = meter { Some((index, &**mean)) } else { None })
+    }
+
+    /// A figure over runs needs the `row` of the report.
+    ///
     /// # Errors
     /// Fails if the run cannot tell the values of a variable.
-    pub fn read(&self, report: &RunReport<'_>) -> Result<RunReadings, String> {
-        let readings = self.0.iter().map(|meter| meter.read(report)).collect::<Result<_, _>>()?;
+    pub fn read(&self, report: &RunReport<'_>, row: Option<&RunRow>) -> Result<RunReadings, String> {
+        let readings = self.0.iter().map(|meter| meter.read(report, row)).collect::<Result<_, _>>()?;
         Ok(RunReadings { readings, is_overloaded: report.metric(OVERLOADED_METRIC) == Some(1.0) })
     }
 }
@@ -106,6 +117,14 @@ impl DistributionFigure {
         }
         samples.run_count += 1;
         samples.overloaded_count += u64::from(run.is_overloaded);
+    }
+
+    /// The caveats on the variables that the fixed time of a fault biases. `means` has those of all groups, for each variable.
+    pub fn caveats_on_phase(&self, means: &[Vec<Estimate>]) -> Vec<String> {
+        let caveat = |(variable, means): (&Variable, &Vec<Estimate>)| {
+            Some(format!("the mean of {}: {}", variable.text, Estimate::pooled_note_on_phase(means)?))
+        };
+        self.variables.iter().zip(means).filter_map(caveat).collect()
     }
 
     /// Draws a curve for each group and variable. Each group has at least one run.

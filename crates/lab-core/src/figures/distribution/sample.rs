@@ -4,6 +4,7 @@ use super::variable::Reading;
 use quorate_engine::time::{SECOND, seconds};
 use quorate_figure::Point;
 use quorate_scenario::metrics::Unit;
+use quorate_scenario::reading::Reading as RunReading;
 use quorate_scenario::statistics::{
     BoundMet, Interval, Latencies, MergedLatencies, Quantile, Support, error_bar, quantile_interval, sorted,
 };
@@ -21,8 +22,10 @@ const CONFIDENCE: f64 = 0.95;
 /// The values of one variable in the runs of one group. At most one of the lists has entries.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(super) struct Sample {
-    /// A run without a value is infinite.
+    /// An unfinished run is infinite.
     of_runs: Vec<f64>,
+    /// The runs that had nothing to measure. They are left out, as in every statistic.
+    pub(super) undefined_count: u64,
     within_runs: Vec<Latencies>,
 }
 
@@ -53,7 +56,9 @@ pub(super) struct Pooled {
 impl Sample {
     pub(super) fn add(&mut self, reading: Reading, keeps_runs_apart: bool) {
         match reading {
-            Reading::OfRun(value) => self.of_runs.push(value.filter(|value| value.is_finite()).unwrap_or(f64::INFINITY)),
+            Reading::OfRun(RunReading::Number(value)) => self.of_runs.push(value),
+            Reading::OfRun(RunReading::Never(_)) => self.of_runs.push(f64::INFINITY),
+            Reading::OfRun(RunReading::Undefined | RunReading::NoTime) => self.undefined_count += 1,
             Reading::WithinRun(values) => self.within_runs.push(values),
             Reading::Absent => {}
         }
@@ -141,6 +146,7 @@ impl Pooled {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use RunReading::{Never, NoTime, Number, Undefined};
     use quorate_engine::random::mix;
     use quorate_scenario::statistics::Unserved;
 
@@ -152,8 +158,8 @@ mod tests {
     }
 
     #[test]
-    fn runs_without_a_value_keep_the_curve_below_the_top() {
-        let readings = [Some(3.0), None, Some(1.0), Some(f64::INFINITY)].map(Reading::OfRun);
+    fn unfinished_runs_keep_the_curve_below_the_top_and_undefined_ones_do_not() {
+        let readings = [Number(3.0), Never(None), NoTime, Number(1.0), Undefined, Never(Some(2.0))].map(Reading::OfRun);
         assert_eq!(corners(readings, 5.0), [(1.0, 0.0), (1.0, 0.25), (3.0, 0.5), (5.0, 0.5)]);
     }
 
@@ -168,7 +174,7 @@ mod tests {
     fn a_thinned_curve_is_within_a_thousandth_of_the_exact_one() {
         // A third of the values are equal.
         let values = Vec::from_iter((0..9_000).map(|run| if run % 3 == 0 { 500.5 } else { (mix(run, 1) % 100_000) as f64 }));
-        let corners = corners(values.iter().map(|value| Reading::OfRun(Some(*value))), 0.0);
+        let corners = corners(values.iter().map(|value| Reading::OfRun(Number(*value))), 0.0);
         assert!(corners.len() <= STEPS_MAX + 2);
         for at in (0..200).map(|step| 500.5 * f64::from(step)) {
             let exact = values.iter().filter(|value| **value <= at).count() as f64 / 9_000.0;

@@ -2,13 +2,14 @@
 
 use crate::figures::labels::{capitalise, counted_per_second, expression_label, metric_label};
 use quorate_engine::event_queries::{EventSource, Query};
-use quorate_harness::hosted::intern;
+use quorate_run::measure::{Measure, RunRow};
 use quorate_run::run::RunReport;
 use quorate_scenario::events::{Distribution, DistributionSource, Individuals};
-use quorate_scenario::expect::{ClaimBuilder, Place, RunResults};
+use quorate_scenario::expect::{Aggregate, ClaimBuilder, Place, Statistic};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::monitoring::check_inputs;
 use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::reading::Reading as RunReading;
 use quorate_scenario::statistics::Latencies;
 
 pub(in crate::figures) const NO_STATISTIC: &str = "a distribution shows the value of each run; name a metric without a statistic";
@@ -41,7 +42,7 @@ pub(super) struct Words {
 /// Reads a variable from the runs of one plan.
 #[derive(Clone, Debug)]
 pub(super) enum Meter {
-    OfRun(&'static str),
+    OfRun(Box<Measure>),
     WithinRun(Distribution),
     /// The plan's protocol lacks the measure.
     Absent,
@@ -50,7 +51,7 @@ pub(super) enum Meter {
 /// What one run adds to a distribution.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reading {
-    OfRun(Option<f64>),
+    OfRun(RunReading),
     WithinRun(Latencies),
     Absent,
 }
@@ -58,9 +59,9 @@ pub enum Reading {
 impl Meter {
     /// # Errors
     /// Fails if the run cannot tell the values.
-    pub(super) fn read(&self, report: &RunReport<'_>) -> Result<Reading, String> {
+    pub(super) fn read(&self, report: &RunReport<'_>, row: Option<&RunRow>) -> Result<Reading, String> {
         Ok(match self {
-            Meter::OfRun(metric) => Reading::OfRun(report.metric(metric)),
+            Meter::OfRun(measure) => Reading::OfRun(measure.read(row.expect("a figure over runs has their rows"))),
             Meter::WithinRun(distribution) => Reading::WithinRun(report.distribution(distribution)?),
             Meter::Absent => Reading::Absent,
         })
@@ -90,18 +91,15 @@ impl Variable {
             return Err(NO_STATISTIC.to_string());
         }
         check_inputs(plan, &formula.inputs())?;
-        let mut builder = ClaimBuilder::new(names);
-        let metric = builder.metric(&formula).map_err(|error| error.describe(text))?;
-        match builder.derived {
-            Some(derived) => plan.add_derived_metric(derived),
-            None => plan.add_message_count(&metric),
-        }
-        Ok((Variable::of_runs(text, metric.unit), Meter::OfRun(intern(&metric.name))))
+        let unit = ClaimBuilder::new(names).metric(&formula).map_err(|error| error.describe(text))?.unit;
+        plan.add_inputs_of(&formula);
+        let measure = Measure::new(Aggregate::Statistic(Statistic::Mean), formula, Some(plan.protocol.0));
+        Ok((Variable::of_runs(text, unit), Meter::OfRun(Box::new(measure))))
     }
 
     pub(in crate::figures) fn of_runs(text: &str, unit: Unit) -> Variable {
         let quantity = if text.contains(['(', ' ']) { expression_label(text) } else { metric_label(text) };
-        let words = Words::new("run", &quantity, "runs with at most this value", "without a value", &capitalise(&quantity));
+        let words = Words::new("run", &quantity, "runs with at most this value", "unfinished", &capitalise(&quantity));
         Variable { text: text.to_string(), legend: quantity, unit, per_second: counted_per_second(text), words }
     }
 

@@ -1,10 +1,10 @@
 //! A measure that is computed from the stored rows of a sweep, such as `messages.total / nodes`.
 
 use super::keys::{Amount, amounts};
-use crate::sweep::{Cells, Manifest, Rows};
+use crate::sweep::Manifest;
 use quorate_harness::hosted::intern;
-use quorate_run::measure::{Measure, Refusal, RunRow, StoredNames};
-use quorate_scenario::expect::{Infinite, MetricRef, RunResults, dimension_of, dimension_per_second};
+use quorate_run::measure::{Measure, Refusal, StoredNames};
+use quorate_scenario::expect::{MetricRef, dimension_of, dimension_per_second};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::plan::Plan;
 
@@ -72,18 +72,6 @@ impl Expression {
     pub(super) fn keys_at(&self, manifest: &Manifest, point: u64) -> Vec<(&'static str, Option<f64>)> {
         let value_indices = manifest.value_indices(point);
         self.keys.iter().map(|key| (key.name, Some(key.values[value_indices[key.axis]].value))).collect()
-    }
-
-    /// The value in each row, whose values are those of [`Expression::columns`].
-    pub(super) fn values(&self, manifest: &Manifest, point: u64, rows: &Rows) -> Cells {
-        let (measure, keys) = (self.measure_at(point), self.keys_at(manifest, point));
-        let slices = self.columns.iter().map(|(name, _)| (name.as_str().into(), None)).collect();
-        let mut run = RunRow { metrics: keys, slices, ..RunRow::default() };
-        let value_in = |row: usize| {
-            run.slices.iter_mut().zip(&rows.values).for_each(|((_, value), cells)| *value = cells.value(row));
-            measure?.formula.value(Infinite::Times, &|name| run.metric(name))
-        };
-        (0..rows.len()).map(value_in).collect()
     }
 }
 

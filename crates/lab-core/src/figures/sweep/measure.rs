@@ -3,7 +3,7 @@
 use super::expression::{Expression, PlanAt};
 use crate::figures::labels;
 use crate::sweep::point_measures::{FAILED, PointMeasures};
-use crate::sweep::{Column, Manifest, Rows};
+use crate::sweep::{Column, Manifest};
 use quorate_run::measure::{Estimate, Measure, Refusal, Statistics};
 use quorate_scenario::expect::{Aggregate, MetricRef, Statistic};
 use quorate_scenario::metrics::Unit;
@@ -114,17 +114,11 @@ impl SweepMeasure {
     }
 
     /// The indices of the sweep's columns that the measure needs.
-    pub fn source_columns(&self) -> Vec<usize> {
+    pub(super) fn source_columns(&self) -> Vec<usize> {
         self.expression.as_ref().map_or_else(
             || self.column.into_iter().collect(),
             |expression| expression.columns.iter().map(|(_, index)| *index).collect(),
         )
-    }
-
-    /// Turns a block of one point's rows, with the [`SweepMeasure::source_columns`], into the rows to summarise.
-    pub fn evaluate(&self, point: u64, rows: Rows) -> Rows {
-        let Some(expression) = &self.expression else { return rows };
-        Rows { values: vec![expression.values(&self.manifest, point, &rows)], ..rows }
     }
 
     /// Whether this is the fraction of runs that failed.

@@ -155,7 +155,7 @@ impl Drawing<'_> {
         let axis = measured_axis(&self.chart.y[measure], None);
         basis.label.extend(estimate.reading().is_never().then(|| estimate.value_text(|value| axis.format_value(value))));
         basis.label += self.x.map(|x| x[index].mark()).filter(|mark| !mark.is_empty()).unwrap_or(estimate.mark());
-        (basis.runs, basis.cells, basis.caveats) = (estimate.coverage.runs, estimate.csv_fields(), estimate.notes());
+        (basis.runs, basis.cells, basis.caveats) = (estimate.coverage.runs, estimate.csv_fields(), Some(estimate.notes()));
         basis.is_infinite = estimate.reading().is_never();
         basis
     }

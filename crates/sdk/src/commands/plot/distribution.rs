@@ -1,8 +1,10 @@
 //! Draws distributions: of runs, or from the stored rows of a sweep.
 
 use super::run_groups::RunGroups;
-use super::{Drawn, SEEDS_DEFAULT, caveat_lines, no_figure};
+use super::{Drawn, caveat_lines, no_figure};
 use crate::flags::{PlotFlags, PlotIndividuals, PlotKind};
+use crate::resources::spill;
+use crate::sweeps::measures::read_point;
 use crate::sweeps::read::Results;
 use crate::terminal::CliError;
 use quorate_lab_core::figures::distribution::{
@@ -10,7 +12,10 @@ use quorate_lab_core::figures::distribution::{
 };
 use quorate_lab_core::figures::sweep::distribution::stored_variable;
 use quorate_lab_core::figures::{Chart, Group, Place, SweepMeasure, SweepSource};
-use quorate_run::measure::Caveats;
+use quorate_lab_core::sweep::point_measures::PointMeasures;
+use quorate_run::measure::{Caveats, RunRow};
+use quorate_run::run::RunReport;
+use quorate_run::run::run_set::RunSet;
 use quorate_scenario::events::Individuals;
 use quorate_scenario::plan::Plan;
 
@@ -80,14 +85,29 @@ pub(super) fn draw_runs(flags: &PlotFlags, groups: &mut RunGroups<'_>, can_add_s
         return Err(no_figure(flags, "this is the result of one run, and a distribution needs many; run it with --seeds"));
     }
     if is_over_runs {
-        groups.set_default_seeds(SEEDS_DEFAULT);
+        groups.prepare_for_statistics();
     }
-    let add = |samples: &mut Samples, run: Result<RunReadings, String>| {
-        figure.add_run(samples, run.map_err(|reason| no_figure(flags, &reason))?);
-        Ok(())
+    let start = |index: usize| {
+        let mut runs = spill::run_set();
+        meters[index].means().for_each(|(_, mean)| runs.add_measure(mean.clone(), None));
+        (Samples::default(), runs)
     };
-    let samples = groups.fold(flags.threads, |index, report| meters[index].read(report), add)?;
-    Ok(groups.finish(figure.draw(&samples).map_err(|reason| no_figure(flags, &reason))?, &flags.y))
+    let extract = |index: usize, report: &RunReport<'_>, row: Option<RunRow>| (meters[index].read(report, row.as_ref()), row);
+    let add = |(samples, runs): &mut (Samples, RunSet<'_>), (readings, row): (Result<RunReadings, String>, Option<RunRow>)| {
+        figure.add_run(samples, readings.map_err(|reason| no_figure(flags, &reason))?);
+        row.iter().try_for_each(|row| runs.add_run(row)).map_err(spill::error)
+    };
+    let (mut samples, mut means) = (Vec::new(), vec![Vec::new(); figure.variables.len()]);
+    for (Group { place, runs: (own_samples, runs) }, meters) in
+        groups.fold(flags.threads, start, extract, add)?.into_iter().zip(&meters)
+    {
+        samples.push(Group { place, runs: own_samples });
+        for (index, (variable, _)) in meters.means().enumerate() {
+            means[variable].push(runs.estimate(index).map_err(spill::error)?);
+        }
+    }
+    let chart = figure.draw(&samples).map_err(|reason| no_figure(flags, &reason))?;
+    Ok(groups.finish(chart, &flags.y, figure.caveats_on_phase(&means)))
 }
 
 /// The variables with their measures, if the figure is over runs and the rows of the sweep have all of them.
@@ -105,28 +125,22 @@ pub(super) fn draw_rows(
 ) -> Result<Chart, CliError> {
     let (variables, measures): (Vec<_>, Vec<_>) = variables.into_iter().unzip();
     let figure = figure_of(flags, &results.manifest.scenario, variables);
-    let mut readers = Vec::from_iter(measures.iter().map(|measure| results.reader(measure.source_columns())));
-    let (mut groups, mut caveats) = (Vec::new(), Caveats::default());
+    let measures = Vec::from_iter(&measures);
+    let all_measures = places.iter().map(|(point, _)| PointMeasures::of(&measures, *point));
+    let mut reader = results.reader(PointMeasures::columns(&results.manifest, all_measures));
+    let (mut groups, mut means, mut caveats) = (Vec::new(), vec![Vec::new(); measures.len()], Caveats::default());
     for (point, place) in places {
-        let rows = results.manifest.rows_of(point);
-        let mut columns = vec![Vec::new(); measures.len()];
-        for (index, (measure, reader)) in measures.iter().zip(&mut readers).enumerate() {
-            reader.seek(rows.start);
-            while let Some(block) = reader.next(rows.end)? {
-                if index == 0 {
-                    reader.notes(&block)?.iter().for_each(|notes| caveats.add_run(0, &notes.caveats));
-                }
-                columns[index].extend(measure.evaluate(point, block).values.into_iter().flatten());
-            }
-        }
-        let mut samples = Samples::default();
-        for run in 0..results.manifest.seeds as usize {
-            let readings = columns.iter().map(|values| Reading::OfRun(values[run])).collect();
+        let (of_point, mut samples) = (PointMeasures::of(&measures, point), Samples::default());
+        let own_means = of_point.measures.clone();
+        let estimator = read_point(results, &mut reader, of_point, |run| {
+            let readings = own_means.iter().map(|mean| Reading::OfRun(mean.read(run))).collect();
             figure.add_run(&mut samples, RunReadings { readings, is_overloaded: false });
-        }
+            caveats.add_run(0, &run.notes.caveats);
+        })?;
+        means.iter_mut().zip(estimator.values().map_err(spill::error)?).for_each(|(means, mean)| means.push(mean));
         groups.push(Group { place, runs: samples });
     }
     let mut chart = figure.draw(&groups).map_err(CliError::Input)?;
-    chart.add_caveats(caveat_lines(&caveats, &flags.y));
+    chart.add_caveats([figure.caveats_on_phase(&means), caveat_lines(&caveats, &flags.y)].concat());
     Ok(chart)
 }

@@ -69,6 +69,7 @@ pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, 
         }
         Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder)?,
     };
+    chart.note.extend((!flags.at.is_empty()).then(|| format!(" Only {}.", flags.at.join(", "))));
     // The no-break space keeps the digest on the line of its name.
     chart.corner_text =
         flags.digest.then(|| format!("quorate {}, digest\u{a0}{digest}", crate::built_in::version::short_commit()));

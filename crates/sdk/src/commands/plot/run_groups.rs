@@ -1,13 +1,14 @@
 //! The runs behind the lines of a figure. A stored result lacks most of what figures need, so its runs are repeated.
 
-use super::{Drawn, caveat_lines};
+use super::{Drawn, SEEDS_DEFAULT, caveat_lines};
 use crate::resources::parallel::check_job_count;
 use crate::running::repetition::warn_unless_repeating;
+use crate::running::seed_tally::SeedRange;
 use crate::running::seeds::{RunError, stream_seeds};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Group, Place, combined_digest};
-use quorate_run::measure::Caveats;
+use quorate_run::measure::{Caveats, RunRow};
 use quorate_run::run::RunReport;
 use quorate_scenario::plan::Plan;
 
@@ -20,6 +21,7 @@ pub(super) struct RunGroups<'a> {
     /// Those of each run, once it has run.
     pub(super) digests: Vec<Vec<Digest>>,
     caveats: Caveats,
+    makes_rows: bool,
 }
 
 /// Which runs of a plan a group has.
@@ -37,29 +39,41 @@ impl<'a> RunGroups<'a> {
         self.origins.push(origin);
     }
 
-    pub(super) fn set_default_seeds(&mut self, seeds: u64) {
-        self.origins.iter_mut().for_each(|origin| _ = origin.seeds.get_or_insert(seeds));
+    /// Makes [`RunGroups::fold`] pass on the row of each run, and gives seeds to the groups that have a single run.
+    pub(super) fn prepare_for_statistics(&mut self) {
+        self.makes_rows = true;
+        self.origins.iter_mut().for_each(|origin| _ = origin.seeds.get_or_insert(SEEDS_DEFAULT));
     }
 
-    /// Runs each group. `extract` gets the index of the group, and `add` the extracts in the order of their seeds.
-    pub(super) fn fold<T: Send, Sum: Default + Send>(
+    /// Runs each group. `start` and `extract` get the index of the group, and `add` the extracts in the order of their seeds.
+    pub(super) fn fold<T: Send, Sum: Send>(
         &mut self,
         threads: Option<u16>,
-        extract: impl Fn(usize, &RunReport<'_>) -> T + Sync,
+        start: impl Fn(usize) -> Sum,
+        extract: impl Fn(usize, &RunReport<'_>, Option<RunRow>) -> T + Sync,
         add: impl Fn(&mut Sum, T) -> Result<(), CliError> + Sync,
     ) -> Result<Vec<Group<Sum>>, CliError> {
         let (mut groups, mut caveats) = (Vec::new(), Caveats::default());
         self.digests.clear();
         for (index, (plan, Origin { place, first_seed, seeds, run_error })) in self.plans.iter().zip(&self.origins).enumerate() {
             warn_unless_repeating(seeds.map(|_| plan));
-            let (count, mut sum, mut digests) = (seeds.unwrap_or(1), Sum::default(), Vec::new());
+            let (count, mut sum, mut digests) = (seeds.unwrap_or(1), start(index), Vec::new());
             check_job_count(count, "seeds")?;
-            let extract = |report: &RunReport<'_>| (extract(index, report), report.outcome.digest, report.run_caveats());
-            stream_seeds(plan, *first_seed, count, threads, run_error, extract, |(extract, digest, own_caveats)| {
-                caveats.add_run(0, &own_caveats);
-                digests.push(digest);
-                add(&mut sum, extract)
-            })?;
+            let extract =
+                |report: &RunReport<'_>, row| (extract(index, report, row), report.outcome.digest, report.run_caveats());
+            stream_seeds(
+                plan,
+                SeedRange { first: *first_seed, count },
+                self.makes_rows,
+                threads,
+                run_error,
+                extract,
+                |(extract, digest, own_caveats)| {
+                    caveats.add_run(0, &own_caveats);
+                    digests.push(digest);
+                    add(&mut sum, extract)
+                },
+            )?;
             groups.push(Group { place: place.clone(), runs: sum });
             self.digests.push(digests);
         }
@@ -73,15 +87,16 @@ impl<'a> RunGroups<'a> {
         threads: Option<u16>,
         extract: impl Fn(usize, &RunReport<'_>) -> T + Sync,
     ) -> Result<Vec<Group<Vec<T>>>, CliError> {
-        self.fold(threads, extract, |runs: &mut Vec<T>, run| {
+        let add = |runs: &mut Vec<T>, run| {
             runs.push(run);
             Ok(())
-        })
+        };
+        self.fold(threads, |_| Vec::new(), |index, report, _| extract(index, report), add)
     }
 
     /// Adds what is known of the runs to their chart. `measures` are those that it shows, if the user wrote any.
-    pub(super) fn finish(&self, mut chart: Chart, measures: &[String]) -> Drawn {
-        chart.add_caveats(caveat_lines(&self.caveats, measures));
+    pub(super) fn finish(&self, mut chart: Chart, measures: &[String], own_caveats: Vec<String>) -> Drawn {
+        chart.add_caveats([own_caveats, caveat_lines(&self.caveats, measures)].concat());
         let digests = self.digests.concat();
         // As `quorate run` prints it.
         let is_single = digests.len() == 1 && self.origins[0].seeds.is_none();

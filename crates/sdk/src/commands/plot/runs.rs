@@ -155,7 +155,7 @@ fn draw_groups(flags: &PlotFlags, groups: &mut RunGroups<'_>, can_add_seeds: boo
             Err(_) => return draw_metrics(flags, groups, &["rate(messages.total)".to_string()]),
         },
     };
-    Ok(groups.finish(chart, &[]))
+    Ok(groups.finish(chart, &[], Vec::new()))
 }
 
 /// Returns a figure for each plan.
@@ -171,5 +171,5 @@ fn plan_metrics(flags: &PlotFlags, plans: &mut [Plan], chosen: &[String]) -> Res
 fn draw_metrics(flags: &PlotFlags, groups: &mut RunGroups<'_>, chosen: &[String]) -> Result<Drawn, CliError> {
     let figures = plan_metrics(flags, &mut groups.plans, chosen)?;
     let runs = groups.collect(flags.threads, |index, report| figures[index].measure(report))?;
-    Ok(groups.finish(figures[0].draw(&runs).map_err(|reason| no_figure(flags, &reason))?, &[]))
+    Ok(groups.finish(figures[0].draw(&runs).map_err(|reason| no_figure(flags, &reason))?, &[], Vec::new()))
 }
