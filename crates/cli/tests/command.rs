@@ -247,6 +247,13 @@ fn output_does_not_depend_on_the_environment() {
     assert_eq!(expected.stdout, run(&["run", &file, "--format", "json", "--twice"]).stdout);
 }
 
+/// A stored report without the fields that say how to repeat it.
+fn printed_part(report: &str) -> serde_json::Value {
+    let mut report: serde_json::Value = report.parse().unwrap();
+    report.as_object_mut().unwrap().retain(|field, _| !["flags", "sources", "runs_sha256"].contains(&field.as_str()));
+    report
+}
+
 #[test]
 fn output_does_not_depend_on_the_number_of_threads() {
     let (name, first_seed) = effort(("gossip/clock-skew.toml", 4), ("gossip/push-pull-100.toml", 42));
@@ -257,11 +264,7 @@ fn output_does_not_depend_on_the_number_of_threads() {
     let run_with_threads = |threads: &str| {
         let output = folder.run(&["run", &file, "--seeds", &count, "--threads", threads, "--format", "json", "--out", threads]);
         check(&output, 0, &[]);
-        let mut stored: serde_json::Value = folder.read(&format!("{threads}/report.json")).parse().unwrap();
-        for field in ["flags", "sources", "runs_sha256"] {
-            stored.as_object_mut().unwrap().shift_remove(field).expect("a stored report says how to repeat it");
-        }
-        assert_eq!(output.json(), stored);
+        assert_eq!(output.json(), printed_part(&folder.read(&format!("{threads}/report.json"))));
         (output.stdout, folder.read(&format!("{threads}/runs.jsonl")))
     };
     let single_threaded = run_with_threads("1");
@@ -283,7 +286,7 @@ fn writing_a_result_leaves_no_temporary_files() {
         assert!(output.stdout.starts_with("HELD"), "{}", output.stdout);
     }
     assert_eq!(file_names(&folder.path("new/folder")), ["history.jsonl", "report.json", "scenario.toml"]);
-    assert_eq!(folder.read("new/folder/report.json"), run(&["run", &push, "--format", "json"]).stdout);
+    assert_eq!(printed_part(&folder.read("new/folder/report.json")), run(&["run", &push, "--format", "json"]).json());
 }
 
 #[test]

@@ -8,6 +8,7 @@ use crate::running::repetition::warn_unless_repeating;
 use crate::sweeps::failures::judge_shard;
 use crate::sweeps::folder::Folder;
 use crate::sweeps::part_error::PartError;
+use crate::sweeps::read::Fresh;
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::resume::Earlier;
 use crate::sweeps::scenario_copy::originals_of_sweep;
@@ -39,7 +40,8 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
         return Ok(Status::Held);
     }
     // Only an equal hash proves that the stored rows came from this text.
-    let originals = (manifest.plan == sweep.manifest.plan).then(|| originals_of_sweep(loader, &request, &sweep));
+    let has_same_hash = manifest.plan == sweep.manifest.plan;
+    let originals = has_same_hash.then(|| originals_of_sweep(loader, &request, &sweep));
     folder.claim(&sweep, manifest, originals.as_ref())?;
     let partitioning = manifest.partitioning;
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
@@ -61,7 +63,8 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     progress.finish_and_clear();
     result.map_err(|error| describe_work_error(loader, &request, &sweep.manifest, error))?;
     let Some(Shard { number, of }) = flags.shard else {
-        let status = summary::merge_and_print(loader, flags.summary.format, &request.columns, &out)?;
+        let fresh = has_same_hash.then(|| Fresh::new(sweep, &request.texts.bytes));
+        let status = summary::merge_and_print(loader, flags.summary.format, &request.columns, &out, fresh)?;
         let destination = Destination { folder: &out, threads: flags.threads, format: flags.summary.format, is_sweep: true };
         return store_figures(loader, figures, destination, status);
     };

@@ -5,7 +5,7 @@ use super::comparisons::add_comparisons;
 use super::folder::VERDICTS_FILE;
 use super::judge::PointExpectations;
 use super::measures::add_distributions;
-use super::read::Results;
+use super::read::{Fresh, Results};
 use super::request::key_of;
 use super::{failures, judge, replay_command, run_command, varied_set_args};
 use crate::loading::Loader;
@@ -22,6 +22,7 @@ use quorate_lab_core::sweep::{
 use quorate_scenario::expect::VerdictStatus;
 use serde_json::json;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 pub(crate) struct Merged {
     pub(crate) results: Results,
@@ -36,9 +37,10 @@ pub(crate) struct Merged {
     summary_paths: Vec<PathBuf>,
 }
 
-/// Reads all parts and writes the summary files.
-pub(crate) fn merge_folder(loader: &Loader, path: &Path) -> Result<Merged, CliError> {
-    merge_results(Results::open(loader, path).map_err(|error| with_stored_runs(loader, path, error))?)
+/// Reads all parts and writes the summary files. With the `fresh` sweep, no class is imported again from its copy.
+pub(crate) fn merge_folder(loader: &Loader, path: &Path, fresh: Option<Fresh>) -> Result<Merged, CliError> {
+    let results = Results::open(loader, path).map_err(|error| with_stored_runs(loader, path, error))?;
+    merge_results(Results { fresh: fresh.map(Arc::new), ..results })
 }
 
 pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {

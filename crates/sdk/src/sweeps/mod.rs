@@ -93,7 +93,7 @@ pub(crate) fn run_until_halt(
     }
     let results = Results::open(loader, path)?;
     let text = String::from_utf8_lossy(&request.texts.bytes).into_owned();
-    Ok(Ok(Results { fresh: Some(Arc::new(Fresh { sweep, text, _folder: temporary })), ..results }))
+    Ok(Ok(Results { fresh: Some(Arc::new(Fresh { sweep, text, _folder: Some(temporary) })), ..results }))
 }
 
 /// For a row that produced no report, the error has a command that replays the row.

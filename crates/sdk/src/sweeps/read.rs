@@ -43,12 +43,19 @@ pub(crate) struct Results {
 }
 
 /// A sweep that this command has just run.
-pub(super) struct Fresh {
+pub(crate) struct Fresh {
     pub(super) sweep: Arc<Sweep>,
     /// The text of its scenario.
     pub(super) text: String,
     /// Holds the sweep, unless the user has named a folder.
-    pub(super) _folder: TemporaryFolder,
+    pub(super) _folder: Option<TemporaryFolder>,
+}
+
+impl Fresh {
+    /// For a sweep in a folder of the user. `text` is that of its scenario.
+    pub(crate) fn new(sweep: Sweep, text: &[u8]) -> Fresh {
+        Fresh { sweep: Arc::new(sweep), text: String::from_utf8_lossy(text).into_owned(), _folder: None }
+    }
 }
 
 impl Results {
@@ -253,14 +260,6 @@ impl Reader<'_> {
         let evidence = self.part.as_ref().and_then(|open| open.evidence.as_ref());
         let assumed_notes = self.assumed_notes.as_ref().map_or(&*UNUSED, |(_, notes)| notes);
         Ok(StoredBlock { rows, columns: &self.columns, evidence, assumed_notes })
-    }
-
-    /// The notes of each row of the last block.
-    pub(crate) fn notes(&mut self, rows: &Rows) -> Result<Vec<RunNotes>, CliError> {
-        let (point, _) = self.results.manifest.point_and_seed(rows.first);
-        let StoredBlock { evidence, assumed_notes, .. } = self.stored(rows)?;
-        let notes_of = |row| evidence.and_then(|evidence| evidence.notes(point, row)).unwrap_or_else(|| assumed_notes.clone());
-        Ok((rows.first..).take(rows.len()).map(notes_of).collect())
     }
 
     /// Passes the rows of a point to `add`, whose errors are those of a temporary file.

@@ -2,7 +2,7 @@
 
 use super::measures::tabulate;
 use super::merge::merge_folder;
-use super::read::Results;
+use super::read::{Fresh, Results};
 use crate::flags::{SweepFlags, TableFormat};
 use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print, print_json};
@@ -33,8 +33,9 @@ pub(crate) fn merge_and_print(
     format: TableFormat,
     columns: &[String],
     folder: &Path,
+    fresh: Option<Fresh>,
 ) -> Result<Status, CliError> {
-    let merged = merge_folder(loader, folder)?;
+    let merged = merge_folder(loader, folder, fresh)?;
     let results: &Results = &merged.results;
     let columns = if columns.is_empty() { results.written_columns() } else { columns.to_vec() };
     let table = || tabulate(results, &columns, &merged.verdicts);

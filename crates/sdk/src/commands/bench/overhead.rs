@@ -60,7 +60,7 @@ pub(crate) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
         Loader { registry: Registry::new(), permission: Permission::Missing, runs_seeds: true, stored_code: None },
     );
     let merging = measure_time(|| {
-        digest = merge::merge_folder(&loader, folder.path()).map_err(|error| error.text())?.digest.to_string();
+        digest = merge::merge_folder(&loader, folder.path(), None).map_err(|error| error.text())?.digest.to_string();
         Ok(())
     })?;
     let (write_overhead, merge) = (median(&mut overheads), merging.cpu / bare_cpu_seconds);
