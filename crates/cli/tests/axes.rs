@@ -152,8 +152,8 @@ fn a_folder_draws_labels_and_exports_names_without_its_scenario() {
         assert_eq!(cells(&folder.read("f.csv"), 1..3)[1..3], first_lines);
     }
     let figure = run(&folder, "plot runs --kind cdf --y messages.total --at net=lan --data f.csv").success();
-    assert_contains(&figure, &[">lan, Pushing<"]);
-    assert_contains(&folder.read("f.csv"), &[",lan; push,"]);
+    assert_contains(&figure, &[">Pushing<", "Only net=lan."]);
+    assert_contains(&folder.read("f.csv"), &[",push,"]);
     check(&run(&folder, "plot runs --at net=wam"), 2, &["did you mean \"wan\""]);
 }
 

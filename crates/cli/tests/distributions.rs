@@ -106,7 +106,7 @@ fn arrivals_pool_the_seeds_and_unreached_nodes_keep_the_curve_down() {
 fn a_quantile_of_the_arrivals_of_one_update_is_its_spread() {
     let measures = "[measures]\nhalf = \"spread(share = 50%)\"\nmedian_node = \"arrival(statistic = p50)\"\n\
         all = \"spread()\"\nlast_node = \"arrival()\"\n";
-    let report = TestFolder::with("s.toml", format!("{FLOOD}{measures}")).json(&words("run s.toml --format json"));
+    let report = TestFolder::with("s.toml", format!("{FLOOD}{measures}")).json(&words("run s.toml"));
     let value = |name: &str| report["metrics"][name].as_f64().unwrap();
     assert!((1.0..1.004).contains(&(value("median_node") / value("half"))));
     assert_eq!(value("last_node"), value("all"));
@@ -146,7 +146,7 @@ fn selections_of_operations_share_a_figure_and_count_those_without_an_answer() {
         // A replica that is down refuses at once, which is no answer.
         let is_served = |row: &Row| row["status"] == "ok" || row["status"] == "refused" && number(row, "end_ns") < 3e9;
         let latency =
-            |row: &Row| if is_served(row) { (number(row, "end_ns") - number(row, "start_ns")) / 1e9 } else { f64::INFINITY };
+            |row: &Row| if is_served(row) { (number(row, "end_ns") - number(row, "at_ns")) / 1e9 } else { f64::INFINITY };
         let latencies = Vec::from_iter(operations.iter().filter(|row| row["kind"] == kind).map(latency));
         assert!(latencies.contains(&f64::INFINITY));
         assert_is_distribution(&line(&data, kind), &latencies);
@@ -206,7 +206,7 @@ fn each_panel_has_the_values_of_its_own_figure() {
     ];
     for kind in kinds {
         let (svg, panels) = draw(&folder, &format!("s.toml --vary nodes=8,12 {grid} {kind} --panel nodes"), &[]);
-        assert_eq!([svg.matches("nodes 8\n").count(), svg.matches("nodes 12\n").count()], [1, 1], "{kind}");
+        assert_eq!([svg.matches(">nodes 8<").count(), svg.matches(">nodes 12<").count()], [1, 1], "{kind}");
         let (_, alone) = draw(&folder, &format!("s.toml --set nodes=12 {grid} {kind}"), &[]);
         let points = |row: &Row| ["line", "x", "y"].map(|column| row[column].clone());
         let in_panel = Vec::from_iter(panels.iter().filter(|row| row["panel"].starts_with("nodes 12: ")).map(points));

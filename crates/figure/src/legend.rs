@@ -55,7 +55,7 @@ pub(crate) fn draw_legend(canvas: &mut Canvas, chart: &Chart, mut y: i32) -> i32
     }
     entries.retain(|entry| !entry.text.is_empty());
     // A single curve needs no legend, because the label of the vertical axis suffices.
-    if entries.is_empty() || (entries.len() == 1 && !is_renamed) {
+    if entries.is_empty() || (matches!(entries[..], [Entry { symbol: Symbol::Curve(_), .. }]) && !is_renamed) {
         return y;
     }
     let mut x = MARGIN;
