@@ -216,6 +216,22 @@ fn each_panel_has_the_values_of_its_own_figure() {
 }
 
 #[test]
+fn a_named_figure_gets_its_measures_and_is_checked_before_the_sweep() {
+    let figures = "ci.seeds = 2\nexperiment.vary.nodes = [8, 12]\n[figures.late]\ny = 'bytes(during = 1s..)'\n\
+        [figures.arrivals]\nover = 'nodes'\npanel = 'nodes'\n";
+    let folder = TestFolder::with("s.toml", format!("{FLOOD}{figures}"));
+    folder.run(&words("sweep s.toml --out sweep")).success();
+    for name in ["late", "arrivals"] {
+        assert_eq!(draw(&folder, &format!("s.toml --figure {name}"), &[]).0, folder.read(&format!("sweep/figures/{name}.svg")));
+    }
+    folder.run(&words("verify sweep")).success();
+    folder.write("s.toml", folder.read("s.toml").replace("panel = 'nodes'", "panel = 'node'"));
+    check(&folder.run(&words("sweep s.toml --out other")), 2, &["figures.arrivals", "did you mean \"nodes\""]);
+    assert!(!folder.path("other").exists());
+    assert_contains(&folder.run(&words("validate s.toml")).stderr, &["warning: figures.arrivals"]);
+}
+
+#[test]
 fn every_other_kind_has_panels() {
     let folder = TestFolder::with("s.toml", OUTAGE);
     for (flags, caption) in [

@@ -16,7 +16,7 @@ impl RunReport<'_> {
     pub fn distribution(&self, distribution: &Distribution) -> Result<Latencies, String> {
         let query = match distribution.source(self.plan)? {
             DistributionSource::Operations(scope) => return Ok(scope.select(self.latencies()).into_owned()),
-            DistributionSource::Query(query) => query,
+            DistributionSource::Query(query) => *query,
         };
         if (query.period_of_updates().is_some() || matches!(query, Query::CatchUp { .. })) && has_unseen_updates(&self.outcome) {
             return Err(Missing::UnseenUpdates.to_string());

@@ -30,7 +30,7 @@ impl<'p> EventMeasures<'p> {
     pub(super) fn of(plan: &'p Plan) -> EventMeasures<'p> {
         let measures: Vec<_> = plan.slices.iter().filter_map(|slice| plan.event_measure(slice)?.ok()).collect();
         let of_distributions = plan.distributions.iter().filter_map(|distribution| match distribution.source(plan).ok()? {
-            DistributionSource::Query(query) => Some(query),
+            DistributionSource::Query(query) => Some(*query),
             DistributionSource::Operations(_) => None,
         });
         let mut queries = Vec::new();

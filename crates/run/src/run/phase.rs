@@ -12,6 +12,7 @@ use quorate_harness::job::Job;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::plan::{DataContent, FaultEntry, Plan, Schedule};
 use std::borrow::Cow;
+use std::f64::consts::GOLDEN_RATIO;
 use std::sync::Arc;
 
 /// Fewer seeds could not show a bias.
@@ -21,8 +22,6 @@ const FIRST_REPETITIONS: u64 = 20;
 const SEEDS_PER_REPETITION: u64 = 10;
 /// One repetition in so many is a control, whose faults are later by a whole period.
 const REPETITIONS_PER_CONTROL: u64 = 5;
-/// The multiples of the golden ratio spread evenly over a period, however many of them there are.
-const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
 /// A value that changes by a smaller share counts as unchanged, which keeps the stored notes small.
 const CHANGE_MIN: f64 = 0.01;
 
@@ -138,6 +137,7 @@ fn delay_of(number: u64, period: Nanos) -> Nanos {
     if (number + 1).is_multiple_of(REPETITIONS_PER_CONTROL) {
         return period;
     }
+    // The multiples of the golden ratio spread evenly over a period, however many of them there are.
     let position = number - number / REPETITIONS_PER_CONTROL;
     ((0.5 + position as f64 * GOLDEN_RATIO).fract() * period as f64) as Nanos
 }

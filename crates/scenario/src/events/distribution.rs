@@ -31,7 +31,7 @@ pub struct Distribution {
 pub enum DistributionSource {
     /// Every run keeps the times of its operations.
     Operations(LatencyScope),
-    Query(Query),
+    Query(Box<Query>),
 }
 
 impl Individuals {
@@ -74,7 +74,7 @@ impl Distribution {
                 return Ok(DistributionSource::Operations(LatencyScope::Window));
             }
             MetricSource::Metric("bytes.total") if self.over == Individuals::Nodes => {
-                return Ok(DistributionSource::Query(Query::SentBytes));
+                return Ok(DistributionSource::Query(Box::new(Query::SentBytes)));
             }
             MetricSource::Metric("messages.total" | "bytes.total") => Query::Sizes(Selection::all_of(EventSource::Messages)),
             MetricSource::Messages(MessageFilter { kind, role, per_op: false, .. }) => Query::Sizes(Selection {
@@ -91,7 +91,7 @@ impl Distribution {
             },
             _ => return Err(refusal()),
         };
-        self.separate(query, plan.nodes).map(DistributionSource::Query).ok_or_else(refusal)
+        self.separate(query, plan.nodes).map(Box::new).map(DistributionSource::Query).ok_or_else(refusal)
     }
 
     /// The query that gives one value for each individual.

@@ -6,10 +6,10 @@ use crate::flags::{PlotFlags, TableFormat};
 use crate::loading::figures::{NamedFigure, named_figures};
 use crate::loading::stored_run::StoredReport;
 use crate::loading::subject::Subject;
-use crate::loading::{Loader, Permission};
+use crate::loading::{Loader, Permission, ScenarioInput};
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
-use crate::sweeps::{plan_sweep, with_source};
+use crate::sweeps::{plan_sweep, sets_of_points, with_source};
 use crate::terminal::{CliError, PathText, SourceTexts, Status, print, print_to_stderr, shell_quoted};
 use quorate_lab_core::sweep::Sweep;
 use quorate_scenario::suggest::did_you_mean;
@@ -137,11 +137,22 @@ pub(super) fn store_figures(
 pub(super) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status, CliError> {
     let Some(name) = &flags.figure else { return plot::write_figure(loader, flags) };
     let refusal = |reason: String| CliError::Input(format!("--figure {name}: {reason}"));
+    let mut seeds = flags.seeds;
     let figures = match Subject::find(&flags.input)? {
         Subject::Scenario(path) if path == Path::new("-") => {
             return Err(refusal("standard input cannot be read twice; name a file".to_string()));
         }
-        Subject::Scenario(path) => Some(named_figures(&SourceTexts::read(&path)?, &flags.set, &flags.input)?),
+        Subject::Scenario(path) => {
+            let request = SweepRequest::read(&path, &flags.set, &flags.vary, &[])?;
+            // The figure has the seeds that it has in a sweep.
+            if seeds.is_none() {
+                let first_point = sets_of_points(&request)?.swap_remove(0);
+                seeds = Some(
+                    ScenarioInput::new(loader, &path, &first_point).with_texts(&request.texts).load_without_warnings()?.ci.seeds,
+                );
+            }
+            Some(named_figures(&request.texts, &flags.set, &flags.input)?)
+        }
         _ => stored_figures(loader, &flags.input)?,
     };
     let figures =
@@ -159,7 +170,7 @@ pub(super) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
         set: flags.set.clone(),
         vary: flags.vary.clone(),
         seed: flags.seed,
-        seeds: flags.seeds,
+        seeds,
         threads: flags.threads,
         ..figure.flags
     };

@@ -138,7 +138,7 @@ impl Words {
         let of_nodes = |quantity: &str| {
             Words::new("node", quantity, "nodes with at most this value", "", &format!("{} by node", capitalise(quantity)))
         };
-        match query {
+        match &**query {
             Query::Waits(events) if events.source == EventSource::Operations => Words::of_operations(),
             Query::Waits(events) if events.source == EventSource::Messages => {
                 let share = "messages that arrive within this time";

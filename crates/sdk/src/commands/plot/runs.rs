@@ -37,7 +37,7 @@ fn choose_content(flags: &PlotFlags, plan: &Plan) -> Result<Content, CliError> {
             return Err(CliError::Input("--kind: only tables have claims and costs; see quorate list tables".to_string()));
         }
     };
-    if let (Content::Other(Some(_)), true) = (&content, flags.options().has_panel_for_each_measure()) {
+    if matches!(content, Content::Other(_)) && flags.options().has_panel_for_each_measure() {
         return Err(no_figure(flags, "this kind of figure has one measure; give --panel a varied key"));
     }
     Ok(content)

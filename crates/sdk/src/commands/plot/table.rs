@@ -1,6 +1,6 @@
 //! Draws figures of tables: published claims beside measurements, or costs by cluster size.
 
-use super::{Drawn, NAMED_BOUND, reject_flags};
+use super::{Drawn, NAMED_BOUND, no_figure, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
 use crate::loading::table_plan::{LoadedTable, TableChanges, load_plan};
@@ -18,6 +18,9 @@ pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Res
     let rejected = ["--seed", "--x", "--by", "--at", "--fit", "--over", NAMED_BOUND];
     reject_flags(flags, "this is a table, which defines its own parameters", &rejected)?;
     let options = flags.options();
+    if options.has_panel_for_each_measure() {
+        return Err(no_figure(flags, "a table has a plot for each unit already; give --panel a varied key"));
+    }
     let (of_panels, of_columns): (Vec<String>, Vec<String>) =
         flags.vary.iter().cloned().partition(|list| options.panel_keys().any(|key| key == key_of(list)));
     let axes = grid(&of_panels, &[]).map_err(CliError::Input)?;

@@ -84,6 +84,9 @@ fn plan_again(audit: &mut Audit, stored: &Manifest, plans: Vec<Plan>) -> Option<
     }
 }
 
+/// One row that was run again.
+type Repetition = Result<(Rows, Evidence), RunFailure>;
+
 fn repeat_runs(
     audit: &mut Audit,
     flags: &VerifyFlags,
@@ -99,7 +102,7 @@ fn repeat_runs(
         Ok(is_stored.then(|| (row, sweep.run_rows_through(row..row + 1, |_, result| result))))
     };
     let mut reader = results.reader((0..manifest.columns.len()).collect());
-    let compare = |repeated: Option<(u64, Result<(Rows, Evidence), RunFailure>)>| {
+    let compare = |repeated: Option<(u64, Repetition)>| {
         let Some((row, repeated)) = repeated else { return Ok(stop_if(false)) };
         let (point, seed) = manifest.point_and_seed(row);
         let changes = match repeated {
