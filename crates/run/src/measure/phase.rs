@@ -14,8 +14,9 @@ use std::f64::consts::TAU;
 use std::sync::Arc;
 
 pub(crate) const REPETITIONS_MAX: u64 = 100;
-/// A statistic is biased if it is off by more than this share of its value with drawn times.
-const BIAS_MIN: f64 = 0.1;
+/// A statistic is biased if it is off by more than this share of its value with drawn times. The share is estimated, so the limit
+/// lies below the tenth that must not be missed.
+const BIAS_MIN: f64 = 0.08;
 const CHANGES_MIN: usize = 6;
 /// The level of confidence for a change if the seeds have similar phases, and if they do not. Then a bias is unlikely, and among
 /// many metrics some change by chance.
@@ -45,7 +46,7 @@ impl FixedFaults {
         let [from, to] = self.range().map(format_duration);
         let others = if self.count > 1 { ", and likewise for each later fault" } else { "" };
         format!(
-            "biased by over 10 %, because a fixed time of a fault meets the timers in a fixed phase; \
+            "biased by about 10 % or more, because a fixed time of a fault meets the timers in a fixed phase; \
              write at = {{ uniform = [\"{from}\", \"{to}\"] }}{others}"
         )
     }
