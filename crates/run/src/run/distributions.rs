@@ -4,8 +4,9 @@ use super::RunReport;
 use quorate_engine::event_queries::Query;
 use quorate_engine::observations::Summary;
 use quorate_engine::time::Nanos;
-use quorate_scenario::events::{Distribution, DistributionSource, Missing, has_unseen_updates};
+use quorate_scenario::events::{Missing, has_unseen_updates};
 use quorate_scenario::expect::RunResults;
+use quorate_scenario::plan::distribution::{Distribution, DistributionSource};
 use quorate_scenario::statistics::{Latencies, Unserved};
 
 impl RunReport<'_> {

@@ -10,9 +10,10 @@ use quorate_engine::omissions::Limit;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::intern;
-use quorate_scenario::events::{DistributionSource, EventMeasure, EventStatistic, Missing};
+use quorate_scenario::events::{EventMeasure, EventStatistic, Missing};
 use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, Statistic, VerdictStatus};
 use quorate_scenario::omissions::Omission;
+use quorate_scenario::plan::distribution::DistributionSource;
 use quorate_scenario::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
 use std::sync::Arc;
 

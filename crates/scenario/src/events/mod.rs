@@ -3,7 +3,6 @@
 
 mod arguments;
 mod calls;
-mod distribution;
 mod state;
 mod value;
 
@@ -12,7 +11,6 @@ use crate::metrics::Unit;
 use crate::statistics::Quantile;
 pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
-pub use distribution::{Distribution, DistributionSource, Individuals};
 use quorate_engine::event_queries::Query;
 use quorate_engine::id::NodeSet;
 use quorate_harness::hosted::intern;

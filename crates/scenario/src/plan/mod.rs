@@ -5,6 +5,7 @@
 
 mod branches;
 mod data_files;
+pub mod distribution;
 mod draws;
 pub(crate) mod editing_session;
 mod engine_network;
@@ -138,7 +139,7 @@ pub struct Plan {
     /// Filtered message counts, such as `messages(kind = append)`, and the metrics of alerts. Every run measures them. No duplicates.
     pub slices: Vec<MetricRef>,
     /// Those that a figure has asked the runs to keep.
-    pub distributions: Vec<crate::events::Distribution>,
+    pub distributions: Vec<distribution::Distribution>,
     pub ci: Ci,
     /// What the seeds have yet to draw.
     pub draws: Option<Arc<Draws>>,

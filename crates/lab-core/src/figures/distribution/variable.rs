@@ -4,10 +4,10 @@ use crate::figures::labels::{capitalise, counted_per_second, expression_label, m
 use quorate_engine::event_queries::{EventSource, Query};
 use quorate_run::measure::{Measure, RunRow};
 use quorate_run::run::RunReport;
-use quorate_scenario::events::{Distribution, DistributionSource, Individuals};
 use quorate_scenario::expect::{Aggregate, ClaimBuilder, Place, Statistic};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::monitoring::check_inputs;
+use quorate_scenario::plan::distribution::{Distribution, DistributionSource, Individuals};
 use quorate_scenario::plan::{Plan, PlanScope};
 use quorate_scenario::reading::Reading as RunReading;
 use quorate_scenario::statistics::Latencies;

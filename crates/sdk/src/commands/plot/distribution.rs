@@ -16,8 +16,8 @@ use quorate_lab_core::sweep::point_measures::PointMeasures;
 use quorate_run::measure::{Caveats, RunRow};
 use quorate_run::run::RunReport;
 use quorate_run::run::run_set::RunSet;
-use quorate_scenario::events::Individuals;
 use quorate_scenario::plan::Plan;
+use quorate_scenario::plan::distribution::Individuals;
 
 /// What the flags may mean, in order of preference. `None` stands for runs.
 fn candidates(flags: &PlotFlags) -> Vec<Option<Individuals>> {

@@ -1,8 +1,8 @@
 //! A *distribution* keeps apart the values of which a measure makes one number: one for each operation, message or node.
 
-use super::EventMeasure;
+use super::Plan;
+use crate::events::EventMeasure;
 use crate::expect::{LATENCY, MessageFilter, MetricRef, MetricSource, WINDOW_LATENCY};
-use crate::plan::Plan;
 use crate::statistics::LatencyScope;
 use quorate_engine::event_queries::{EventSource, NodeFilter, Query, Selection};
 use quorate_engine::id::NodeSet;
