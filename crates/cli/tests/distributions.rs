@@ -105,11 +105,11 @@ fn arrivals_pool_the_seeds_and_unreached_nodes_keep_the_curve_down() {
 #[test]
 fn a_quantile_of_the_arrivals_of_one_update_is_its_spread() {
     let measures = "[measures]\nhalf = \"spread(share = 50%)\"\nmedian_node = \"arrival(statistic = p50)\"\n\
-        all = \"spread()\"\nlast_node = \"arrival()\"\n";
+        whole = \"spread()\"\nlast_node = \"arrival()\"\n";
     let report = TestFolder::with("s.toml", format!("{FLOOD}{measures}")).json(&words("run s.toml"));
     let value = |name: &str| report["metrics"][name].as_f64().unwrap();
     assert!((1.0..1.004).contains(&(value("median_node") / value("half"))));
-    assert_eq!(value("last_node"), value("all"));
+    assert_eq!(value("last_node"), value("whole"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Finds the timers that fire periodically around the faults of a run. A fault at a fixed time meets them in a fixed phase.
 
-use crate::base::collections::ChunkMap;
+use crate::base::collections::{ChunkMap, CompactSort};
 use crate::base::id::NodeId;
 use crate::base::time::{Nanos, Time};
 
@@ -66,8 +66,9 @@ struct Cadence {
 }
 
 impl PeriodFinder {
-    pub(crate) fn new(fault_times: Vec<Time>) -> PeriodFinder {
-        assert!(fault_times.is_sorted(), "the faults of a run are in order of time");
+    /// The times may be in any order: a run lists its random faults after the written ones.
+    pub(crate) fn new(mut fault_times: Vec<Time>) -> PeriodFinder {
+        fault_times.compact_sort();
         PeriodFinder { fault_times, series: ChunkMap::new() }
     }
 
@@ -180,9 +181,9 @@ impl Cadence {
 mod tests {
     use super::*;
 
-    /// The timers of two nodes fire at these times, and a fault is due at 1,030.
+    /// The timers of two nodes fire at these times, and the first fault is due at 1,030.
     fn found(firings: impl IntoIterator<Item = (Nanos, Firing)>) -> Vec<(Nanos, Nanos, bool)> {
-        let mut finder = PeriodFinder::new(vec![Time(1_030)]);
+        let mut finder = PeriodFinder::new(vec![Time(9_000), Time(1_030)]);
         for (at, firing) in firings {
             (0..2).for_each(|node| finder.add_firing(Time(at), NodeId(node), 0, firing));
         }
