@@ -13,12 +13,12 @@ const GOSSIP: &str =
     "name = 's'\nduration = '2s'\nnodes = 3\nprotocol = 'gossip'\nworkload.updates = { at = '10ms', from = 0 }\n";
 const SAMPLES: &str = "network.latency.empirical.file = 'rtt.txt'\n";
 const FIGURE: &str = "[figures.bytes]\ny = 'bytes.total'\nx-label = 'Size'\n";
-const SWEEP: &str = "sweep work/s.toml --vary nodes=3,4 --seeds 2 --out out";
+const SWEEP: &str = "sweep mine/s.toml --vary nodes=3,4 --seeds 2 --out out";
 
-/// A folder with `work/s.toml`, which has these further keys, and `work/rtt.txt`.
+/// A folder with `mine/s.toml`, which has these further keys, and `mine/rtt.txt`.
 fn project(keys: &str) -> TestFolder {
-    let folder = TestFolder::with("work/s.toml", format!("{GOSSIP}{keys}"));
-    folder.write("work/rtt.txt", "5ms\n7ms\n");
+    let folder = TestFolder::with("mine/s.toml", format!("{GOSSIP}{keys}"));
+    folder.write("mine/rtt.txt", "5ms\n7ms\n");
     folder
 }
 
@@ -73,9 +73,9 @@ fn a_moved_folder_has_every_kind_of_data_file() {
     ];
     for (index, (key, name, content, protocol)) in sample(2, kinds).into_iter().enumerate() {
         let folder = TestFolder::with(&format!("data/{name}"), content);
-        folder.write("work/s.toml", format!("name = 's'\nduration = '5s'\nnodes = 3\nprotocol = '{protocol}'\n{key} # kept\n"));
-        let expected = digests(&folder, "work/s.toml");
-        succeed(&folder, &format!("{} work/s.toml --seeds 2 --out out", ["sweep", "run"][index % 2]));
+        folder.write("mine/s.toml", format!("name = 's'\nduration = '5s'\nnodes = 3\nprotocol = '{protocol}'\n{key} # kept\n"));
+        let expected = digests(&folder, "mine/s.toml");
+        succeed(&folder, &format!("{} mine/s.toml --seeds 2 --out out", ["sweep", "run"][index % 2]));
         let folder = hand_over(folder);
         assert_eq!(folder.read(&format!("copy/inputs/{name}")), content);
         assert_contains(&folder.read("copy/scenario.toml"), &[&format!("= \"inputs/{name}\" # kept")]);
@@ -94,11 +94,11 @@ fn files_of_cases_and_flags_are_kept_apart_although_they_share_a_name() {
     let cases = format!(
         "[cases]\na.network.latency.empirical.file = '../a/sweep.json'\nb.'network.latency.empirical.file' = '{absolute}'\n"
     );
-    folder.write("work/s.toml", format!("{GOSSIP}{cases}"));
-    let expected = digests(&folder, "work/s.toml");
+    folder.write("mine/s.toml", format!("{GOSSIP}{cases}"));
+    let expected = digests(&folder, "mine/s.toml");
     succeed(
         &folder,
-        "sweep work/s.toml --case a --vary network.client-latency.empirical.file=c/sweep.json,d/sweep.json --seeds 1 --out out",
+        "sweep mine/s.toml --case a --vary network.client-latency.empirical.file=c/sweep.json,d/sweep.json --seeds 1 --out out",
     );
     let folder = hand_over(folder);
     let mut copies = Vec::from_iter(contents(&folder.path("copy/inputs")).into_iter().map(|(_, content)| content));
@@ -110,10 +110,10 @@ fn files_of_cases_and_flags_are_kept_apart_although_they_share_a_name() {
 
 #[test]
 fn the_copy_finds_the_files_that_its_experiment_varies() {
-    let folder = project("[experiment]\nvary.'network.latency.empirical.file' = ['work/rtt.txt', 'far.txt']\n");
+    let folder = project("[experiment]\nvary.'network.latency.empirical.file' = ['mine/rtt.txt', 'far.txt']\n");
     folder.write("far.txt", "50ms\n");
-    let expected = digests(&folder, "work/s.toml");
-    succeed(&folder, "run work/s.toml --seeds 1 --out out");
+    let expected = digests(&folder, "mine/s.toml");
+    succeed(&folder, "run mine/s.toml --seeds 1 --out out");
     let folder = hand_over(folder);
     folder.write("inputs/far.txt", "1ms\n");
     assert_eq!(digests(&folder, "copy/scenario.toml"), expected);
@@ -125,9 +125,9 @@ fn the_copy_finds_the_files_that_its_experiment_varies() {
 fn links_and_pipes_become_files() {
     use std::io::Write;
     let folder = project("network.latency.empirical.file = 'link.txt'\n");
-    std::os::unix::fs::symlink("rtt.txt", folder.path("work/link.txt")).unwrap();
+    std::os::unix::fs::symlink("rtt.txt", folder.path("mine/link.txt")).unwrap();
     let mut command =
-        folder.command(&common::words("run work/s.toml --out out --set network.client-latency.empirical.file=/dev/stdin"));
+        folder.command(&common::words("run mine/s.toml --out out --set network.client-latency.empirical.file=/dev/stdin"));
     let mut child = command.stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::null()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"3ms\n").unwrap();
     assert!(child.wait().unwrap().success());
@@ -140,8 +140,8 @@ fn links_and_pipes_become_files() {
 #[ignore = "slow: a report refers to a trace only beyond 200,000 rows"]
 fn a_report_finds_its_long_trace() {
     let folder = project("workload.trace = 't.csv'\n");
-    folder.write("work/t.csv", (0..200_001).fold("time_s,op\n".to_string(), |text, second| text + &format!("{second},get\n")));
-    succeed(&folder, "run work/s.toml --out out");
+    folder.write("mine/t.csv", (0..200_001).fold("time_s,op\n".to_string(), |text, second| text + &format!("{second},get\n")));
+    succeed(&folder, "run mine/s.toml --out out");
     let folder = hand_over(folder);
     succeed(&folder, "report copy --out page.html");
     succeed(&folder, "verify copy");
@@ -169,13 +169,13 @@ fn the_files_of_the_user_stay_in_a_shared_folder() {
 #[test]
 fn a_new_result_replaces_only_the_unchanged_copies_of_the_earlier_one() {
     let folder = project(SAMPLES);
-    succeed(&folder, "run work/s.toml --out out");
+    succeed(&folder, "run mine/s.toml --out out");
     succeed(&folder, "run gossip/two-writers --out out");
     assert_eq!(file_names(&folder.path("out")), ["history.jsonl", "report.json", "scenario.toml"]);
-    succeed(&folder, "run work/s.toml --out out");
+    succeed(&folder, "run mine/s.toml --out out");
     folder.write("out/inputs/notes.txt", "mine");
     folder.write("out/scenario.toml", "mine");
-    succeed(&folder, "run work/s.toml --out out");
+    succeed(&folder, "run mine/s.toml --out out");
     assert_eq!([folder.read("out/inputs/notes.txt"), folder.read("out/scenario.toml")], ["mine", "mine"]);
     succeed(&folder, "verify out");
 }
@@ -183,8 +183,8 @@ fn a_new_result_replaces_only_the_unchanged_copies_of_the_earlier_one() {
 #[test]
 fn a_search_for_scenarios_skips_the_copies() {
     let folder = project(SAMPLES);
-    succeed(&folder, "run work/s.toml --out work/result");
-    assert_eq!(items(&folder.json(&["validate", "work"])).len(), 1);
+    succeed(&folder, "run mine/s.toml --out mine/result");
+    assert_eq!(items(&folder.json(&["validate", "mine"])).len(), 1);
 }
 
 #[test]
@@ -192,18 +192,18 @@ fn a_changed_input_is_not_mixed_with_the_stored_rows() {
     let folder = project(SAMPLES);
     succeed(&folder, SWEEP);
     let before = contents(&folder.path("out"));
-    folder.write("work/rtt.txt", "5ms\n8ms\n");
+    folder.write("mine/rtt.txt", "5ms\n8ms\n");
     check(&run(&folder, SWEEP), 2, &["out contains another sweep"]);
     assert!(contents(&folder.path("out")) == before);
     // The copy continues the sweep.
-    succeed(&folder, &SWEEP.replace("work/s.toml", "out/scenario.toml"));
+    succeed(&folder, &SWEEP.replace("mine/s.toml", "out/scenario.toml"));
     assert!(contents(&folder.path("out")) == before);
 }
 
 #[test]
 fn shards_side_by_side_give_the_files_of_one_sweep() {
     let folder = project(&format!("{SAMPLES}{FIGURE}"));
-    let line = "sweep work/s.toml --vary nodes=2,3 --seeds 33 --set duration=100ms --threads 1";
+    let line = "sweep mine/s.toml --vary nodes=2,3 --seeds 33 --set duration=100ms --threads 1";
     let start = |shard| {
         folder.command(&common::words(&format!("{line} --out out --shard {shard}/3"))).stdout(std::process::Stdio::null()).spawn()
     };
@@ -228,13 +228,13 @@ fn a_named_figure_is_that_of_its_flags_and_an_edit_runs_nothing() {
         [drawn.clone(), folder.read("data.csv")]
     );
     assert_eq!(succeed(&folder, "plot out --figure bytes").stdout, drawn);
-    assert_eq!(succeed(&folder, "plot work/s.toml --figure bytes --vary nodes=3,4 --seeds 2").stdout, drawn);
+    assert_eq!(succeed(&folder, "plot mine/s.toml --figure bytes --vary nodes=3,4 --seeds 2").stdout, drawn);
     check(&run(&folder, "plot out --figure bites"), 2, &["did you mean \"bytes\"?"]);
     check(&run(&folder, "plot out --figure bytes --title T"), 2, &["cannot be used with"]);
 
     let written = || fs::metadata(folder.path("out/part-00000.parquet")).unwrap().modified().unwrap();
     let before = written();
-    edit(&folder, "work/s.toml", "[figures.bytes]", "[figures.cost]\ntitle = 'Edited'");
+    edit(&folder, "mine/s.toml", "[figures.bytes]", "[figures.cost]\ntitle = 'Edited'");
     succeed(&folder, SWEEP);
     assert_eq!(written(), before);
     assert_eq!(file_names(&folder.path("out/figures")), [".quorate-figures", "cost.csv", "cost.svg"]);
@@ -246,11 +246,11 @@ fn a_named_figure_is_that_of_its_flags_and_an_edit_runs_nothing() {
 fn figures_change_no_run_and_replace_no_file_of_the_user() {
     let figures = format!("{FIGURE}[figures.wait]\nkind = 'latency'\n");
     let folder = project(&figures);
-    assert_eq!(digests(&folder, "work/s.toml"), digests(&project(""), "work/s.toml"));
-    check(&run(&folder, "run work/s.toml --out out"), 0, &["note: the figure bytes is not drawn"]);
+    assert_eq!(digests(&folder, "mine/s.toml"), digests(&project(""), "mine/s.toml"));
+    check(&run(&folder, "run mine/s.toml --out out"), 0, &["note: the figure bytes is not drawn"]);
     assert_says(&run(&folder, "verify out"), 0, &["figures/wait.svg", "Not checked the figure bytes"]);
     folder.write("out/figures/wait.svg", "retouched");
-    check(&run(&folder, "run work/s.toml --out out"), 2, &["out/figures/wait.svg is in the way"]);
+    check(&run(&folder, "run mine/s.toml --out out"), 2, &["out/figures/wait.svg is in the way"]);
     assert_eq!(folder.read("out/figures/wait.svg"), "retouched");
 }
 
@@ -274,7 +274,7 @@ fn a_wrong_figure_is_refused_at_its_place_before_anything_runs() {
         ("[figures]\nkind = 'cdf'", "expected a table for each figure"),
     ] {
         let folder = project(table);
-        for line in ["validate work/s.toml", SWEEP] {
+        for line in ["validate mine/s.toml", SWEEP] {
             check(&run(&folder, line), 2, &[message]);
         }
         assert!(!folder.path("out").exists(), "{table}");
@@ -321,14 +321,14 @@ fn verify_names_what_differs_in_a_sweep() {
     // Without its hash, a figure is still drawn again.
     fs::remove_file(folder.path("out/figures/.quorate-figures")).unwrap();
     check_changes(&folder, &[("figures/bytes.svg", "Size", "Time", "out/figures/bytes.svg differs")]);
-    edit(&folder, "out/sweep.json", "\"inputs/rtt.txt\"", "\"../work/rtt.txt\"");
-    check(&run(&folder, "verify out"), 2, &["../work/rtt.txt is not within the folder"]);
+    edit(&folder, "out/sweep.json", "\"inputs/rtt.txt\"", "\"../mine/rtt.txt\"");
+    check(&run(&folder, "verify out"), 2, &["../mine/rtt.txt is not within the folder"]);
 }
 
 #[test]
 fn verify_names_what_differs_in_a_result() {
     let folder = project(SAMPLES);
-    succeed(&folder, "run work/s.toml --seeds 3 --verify --set nodes=4 --out out");
+    succeed(&folder, "run mine/s.toml --seeds 3 --verify --set nodes=4 --out out");
     assert_says(&run(&folder, "verify out"), 0, &["Repeated 3 of 3 runs"]);
     assert_says(&run(&folder, "verify out --sample 2"), 0, &["A sample", "Repeated 2 of 3 runs", "Not checked the runs outside"]);
     check_changes(
@@ -394,13 +394,13 @@ class Store(quorate.Actor):
 "#;
 
 fn class_project(keys: &str) -> TestFolder {
-    let folder = TestFolder::with("work/s.toml", GOSSIP.replace("protocol = 'gossip'\n", "") + keys);
-    folder.write("work/store.py", CLASS);
-    folder.write("work/weight.txt", "3");
-    folder.write("work/suffix.txt", "end");
-    folder.write("work/parts/late.py", "from . import base\nSIZE = base.SIZE\n");
-    folder.write("work/parts/base.py", "SIZE = 5\n");
-    folder.write("work/unrelated.py", "");
+    let folder = TestFolder::with("mine/s.toml", GOSSIP.replace("protocol = 'gossip'\n", "") + keys);
+    folder.write("mine/store.py", CLASS);
+    folder.write("mine/weight.txt", "3");
+    folder.write("mine/suffix.txt", "end");
+    folder.write("mine/parts/late.py", "from . import base\nSIZE = base.SIZE\n");
+    folder.write("mine/parts/base.py", "SIZE = 5\n");
+    folder.write("mine/unrelated.py", "");
     folder.write("shared/tools.py", "SIZE = 7\n");
     folder
 }
@@ -408,9 +408,9 @@ fn class_project(keys: &str) -> TestFolder {
 #[test]
 fn a_class_is_kept_with_its_modules_and_is_not_run_once_changed() {
     let folder = class_project("protocol.store.python = 'store.py:Store'\n");
-    let sweep = "sweep work/s.toml --seeds 1 --out out --allow-programs";
+    let sweep = "sweep mine/s.toml --seeds 1 --out out --allow-programs";
     succeed(&folder, sweep);
-    edit(&folder, "work/parts/base.py", "5", "6");
+    edit(&folder, "mine/parts/base.py", "5", "6");
     check(&run(&folder, sweep), 2, &["another sweep", "inputs/python/parts/base.py"]);
     let folder = hand_over(folder);
     assert_eq!(file_names(&folder.path("copy/inputs/python")), ["parts", "store.py", "suffix.txt", "tools.py", "weight.txt"]);
@@ -429,18 +429,18 @@ fn a_class_is_kept_with_its_modules_and_is_not_run_once_changed() {
 fn a_class_is_found_wherever_the_scenario_or_a_flag_names_it() {
     for (keys, flags) in [
         ("protocol.store.python = 'store.py:Store'", ""),
-        ("[protocol.store]\npython = 'store.py'\nfolder = 'ROOT/work'", ""),
-        ("protocol = { store = { python = 'ROOT/work/store.py:Store' } }", ""),
+        ("[protocol.store]\npython = 'store.py'\nfolder = 'ROOT/mine'", ""),
+        ("protocol = { store = { python = 'ROOT/mine/store.py:Store' } }", ""),
         ("[cases]\na.protocol.store.python = 'store.py'\nb.protocol.store.python = '../other/store.py'", ""),
-        ("protocol.store.python = 'none.py'", "--set protocol.store.python=store.py --set protocol.store.folder=work"),
+        ("protocol.store.python = 'none.py'", "--set protocol.store.python=store.py --set protocol.store.folder=mine"),
     ] {
         let folder = class_project("");
         folder.write("other/store.py", CLASS.replace("WEIGHT +", "2 * WEIGHT +"));
         folder.write("other/parts/late.py", "SIZE = 1\n");
         let keys = keys.replace("ROOT", common::with_slashes(&folder.path("")).trim_end_matches('/'));
-        folder.write("work/s.toml", folder.read("work/s.toml") + &keys);
-        let expected = digests(&folder, &format!("work/s.toml {flags} --allow-programs"));
-        succeed(&folder, &format!("run work/s.toml {flags} --seeds 1 --out out --allow-programs"));
+        folder.write("mine/s.toml", folder.read("mine/s.toml") + &keys);
+        let expected = digests(&folder, &format!("mine/s.toml {flags} --allow-programs"));
+        succeed(&folder, &format!("run mine/s.toml {flags} --seeds 1 --out out --allow-programs"));
         let folder = hand_over(folder);
         succeed(&folder, "verify copy --allow-programs");
         succeed(&folder, "report copy --out page.html --allow-programs");
