@@ -38,11 +38,14 @@ RARE_FUNCTIONS = [
     r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
     # Parsers of what few scenarios have, and the explanations of violated checks.
     r"quorate_scenario\d+text\d+request_trace\d+(rows|values)",
-    r"quorate_scenario\d+text\d+topology\d+edge_list\d+parse_graph",
+    r"quorate_scenario\d+text\d+topology\d+graph\d+parse_graph",
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     r"quorate_scenario\d+text\d+matrix4file\d+parse_measurements",
     r"quorate_scenario\d+text\d+samples\d+parse_sample_file",
-    r"^_RINv\w{0,40}quorate_scenario4text5cells6source10read_sheet",
+    r"^_RNvM\w{0,40}quorate_scenario4text5cells5sheet\w*5Sheet7records$",
+    r"^_RNv\w{0,40}quorate_scenario4text5cells(5dates|4ping|6values|8comments)",
+    r"^_RINv\w{0,40}quorate_scenario4text5cells6source\w*16read_unambiguous",
+    r"^_RNvM\w{0,40}quorate_check6decode\w*7Decoder4push$",
     # Steering, bills, and lies about fields.
     r"quorate_lab_core\d+steering5steer",
     r"^_RNvM\w{0,40}quorate_engine\d+(record5waits8recorder|base7falsify4liar)",

@@ -5,6 +5,7 @@ mod working_tree;
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
+use walkdir::{DirEntry, WalkDir};
 use working_tree::WorkingTree;
 
 /// Writes `files.rs`, a list of (name, contents), and sets the variables `QUORATE_COMMIT` and `QUORATE_REPOSITORY`.
@@ -21,9 +22,7 @@ fn main() -> io::Result<()> {
         // On some systems, git checks the symbolic link out as a plain file.
         let folder = package_folder.join(if package_folder.join(link).is_dir() { link } else { target }).canonicalize()?;
         println!("cargo::rerun-if-changed={}", folder.display());
-        let mut paths = Vec::new();
-        collect_files(&folder, &mut paths)?;
-        for path in paths {
+        for path in files_below(&folder)? {
             let name = path.strip_prefix(&folder).expect("the file is in the folder").to_str().expect("the name is UTF-8");
             // The lessons are the numbered pages of the course.
             if prefix.is_empty() || name.starts_with(|letter: char| letter.is_ascii_digit()) {
@@ -48,24 +47,16 @@ fn family_files(link: &Path) -> io::Result<Vec<(String, String)>> {
     let folder = if link.is_dir() { link.to_path_buf() } else { link.with_file_name(fs::read_to_string(link)?) };
     let folder = folder.canonicalize()?;
     println!("cargo::rerun-if-changed={}", folder.display());
-    let mut paths = Vec::new();
-    collect_files(&folder, &mut paths)?;
     let entry = |path: &PathBuf| {
         let name = path.strip_prefix(&folder).expect("the file is in the folder").to_string_lossy().replace('\\', "/");
         (format!("sources/{family}/{name}.in"), path.display().to_string())
     };
-    Ok(paths.iter().map(entry).collect())
+    Ok(files_below(&folder)?.iter().map(entry).collect())
 }
 
-/// Collects all files below a folder except the schemas, which the command generates itself.
-fn collect_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            collect_files(&path, files)?;
-        } else if !path.to_string_lossy().ends_with(".schema.json") {
-            files.push(path);
-        }
-    }
-    Ok(())
+/// All files below a folder except the schemas, which the command generates itself.
+fn files_below(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = WalkDir::new(folder).follow_links(true).into_iter().collect::<Result<Vec<_>, _>>()?;
+    let files = entries.into_iter().filter(|entry| entry.file_type().is_file()).map(DirEntry::into_path);
+    Ok(files.filter(|path| !path.to_string_lossy().ends_with(".schema.json")).collect())
 }

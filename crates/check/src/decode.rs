@@ -1,133 +1,123 @@
 //! Converts the bytes of a text file to UTF-8 with LF line ends. Histories and the data files of scenarios all pass through here.
 //!
-//! - A byte order mark selects UTF-8 or UTF-16, and is removed. A zero among the first two bytes also means UTF-16.
-//! - Otherwise the first character outside ASCII decides: the file is UTF-8 if that character is, and else Windows-1252.
-//! - LF, CRLF and CR each end a line. So does CRCRLF, which results when Windows translates CRLF a second time.
-//!
-//! Damage is never repaired: it yields invalid UTF-8, which the parser of the text reports with its line.
+//! A file is UTF-8, unless a byte order mark says UTF-16. LF, CRLF and CR each end a line. So does CRCRLF, which results when
+//! Windows translates CRLF a second time.
+
+use encoding_rs::{CoderResult, Encoding, UTF_8, WINDOWS_1252};
+
+/// The message for a line that does not decode.
+pub const NOT_UTF8: &str = "this line is not UTF-8; save the file as UTF-8, which a spreadsheet may call \"CSV UTF-8\"";
+
+/// A decoded file.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Text {
+    /// Valid UTF-8, with U+FFFD in place of the bytes that did not decode.
+    pub bytes: Vec<u8>,
+    /// The offset of the first such place, or of a NUL, of which UTF-16 without a mark is full.
+    pub first_error: Option<usize>,
+}
+
+impl Text {
+    /// The bytes, or the message with the line of the first error.
+    ///
+    /// # Errors
+    /// Fails if the file did not decode.
+    pub fn into_valid(self) -> Result<Vec<u8>, String> {
+        match self.first_error {
+            Some(offset) => Err(format!("line {}: {NOT_UTF8}", count_line_ends(&self.bytes[..offset]) + 1)),
+            None => Ok(self.bytes),
+        }
+    }
+}
+
+pub(crate) fn count_line_ends(bytes: &[u8]) -> u64 {
+    bytes.iter().filter(|byte| **byte == b'\n').count() as u64
+}
 
 /// Decodes a whole file.
 ///
 /// ```
-/// assert_eq!(quorate_check::decode::decode(b"S\xe3o Paulo\r180\r\n"), "São Paulo\n180\n".as_bytes());
+/// use quorate_check::decode::decode;
+///
+/// assert_eq!(decode(b"\xff\xfeS\0\xe3\0o\0\r\0").into_valid().unwrap(), "São\n".as_bytes());
+/// assert_eq!(decode(b"S\xe3o").first_error, Some(1));
 /// ```
-pub fn decode(bytes: &[u8]) -> Vec<u8> {
-    let (mut decoder, mut text) = (Decoder::default(), Vec::with_capacity(bytes.len()));
-    // Chunks keep the decoder's buffers small.
-    bytes.chunks(1 << 16).for_each(|chunk| decoder.push(chunk, &mut text));
-    decoder.finish(&mut text);
+pub fn decode(bytes: &[u8]) -> Text {
+    decode_as(UTF_8, bytes)
+}
+
+/// Decodes a file of a stored run that was read as Windows-1252.
+pub fn decode_windows_1252(bytes: &[u8]) -> Text {
+    decode_as(WINDOWS_1252, bytes)
+}
+
+fn decode_as(encoding: &'static Encoding, bytes: &[u8]) -> Text {
+    let mut decoder = Decoder::new(encoding);
+    let mut text = Text { bytes: Vec::with_capacity(bytes.len()), first_error: None };
+    // Chunks keep the decoder's buffer small. An empty one ends the file.
+    for chunk in bytes.chunks(1 << 16).chain([&[][..]]) {
+        let error = decoder.push(chunk, chunk.is_empty(), &mut text.bytes);
+        text.first_error = text.first_error.or(error);
+    }
     text
 }
 
 /// Decodes a file that arrives in chunks. The result does not depend on where the chunks end.
-#[derive(Default)]
 pub(crate) struct Decoder {
-    encoding: Encoding,
-    /// The end of the previous chunk, if it could not be decoded without the next.
-    undecoded: Vec<u8>,
+    decoder: encoding_rs::Decoder,
     /// Number of CRs that are held back because an LF may follow: at most 2.
     held_returns: usize,
 }
 
-#[derive(Clone, Copy, Default)]
-enum Encoding {
-    /// Too few bytes have arrived to recognise a byte order mark.
-    #[default]
-    Unknown,
-    /// ASCII so far, which may turn out to be UTF-8 or Windows-1252.
-    Ascii,
-    Utf8,
-    Utf16(fn([u8; 2]) -> u16),
-    Windows1252,
+impl Default for Decoder {
+    fn default() -> Decoder {
+        Decoder::new(UTF_8)
+    }
 }
 
-/// Stands for a part of a UTF-16 file that is no character. This byte never occurs in UTF-8.
-const INVALID: u8 = 0xff;
-
-/// The bytes 0x80 to 0x9f of Windows-1252. Every other byte equals its code point.
-const WINDOWS_1252: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’', '“', '”',
-    '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
-];
-
 impl Decoder {
-    /// Appends the text of the next chunk to `text`.
-    pub(crate) fn push(&mut self, chunk: &[u8], text: &mut Vec<u8>) {
-        if self.undecoded.is_empty() {
-            self.undecoded = self.convert(chunk, false, text).to_vec();
-        } else {
-            let joined = [&self.undecoded, chunk].concat();
-            self.undecoded = self.convert(&joined, false, text).to_vec();
+    fn new(encoding: &'static Encoding) -> Decoder {
+        Decoder { decoder: encoding.new_decoder(), held_returns: 0 }
+    }
+
+    /// Appends the text of the next chunk to `text`. Returns the offset in `text` of the chunk's first error.
+    // The playground loads this code on demand, and finds it by its name.
+    #[inline(never)]
+    pub(crate) fn push(&mut self, chunk: &[u8], is_last: bool, text: &mut Vec<u8>) -> Option<usize> {
+        let capacity = self.decoder.max_utf8_buffer_length(chunk.len()).expect("a chunk is far smaller than the address space");
+        let mut decoded = String::with_capacity(capacity);
+        let (result, _, had_errors) = self.decoder.decode_to_string(chunk, &mut decoded, is_last);
+        assert_eq!(result, CoderResult::InputEmpty, "the buffer holds the longest possible text");
+        let replaced = had_errors.then(|| decoded.find(char::REPLACEMENT_CHARACTER)).flatten();
+        let error = replaced.into_iter().chain(decoded.find('\0')).min();
+        let (valid, rest) = decoded.split_at(error.unwrap_or(decoded.len()));
+        self.append(valid, text);
+        // What follows the returns is an error or the end of the file, and so no LF.
+        if is_last || error.is_some() {
+            self.release_returns(text);
         }
-    }
-
-    /// Appends the text that was held back, after the last chunk.
-    pub(crate) fn finish(&mut self, text: &mut Vec<u8>) {
-        let undecoded = std::mem::take(&mut self.undecoded);
-        self.convert(&undecoded, true, text);
-        self.release_returns(text);
-    }
-
-    /// Appends as much of `bytes` as can be decoded, and returns the rest.
-    fn convert<'a>(&mut self, bytes: &'a [u8], is_eof: bool, text: &mut Vec<u8>) -> &'a [u8] {
-        let (encoding, rest) = match self.encoding {
-            Encoding::Unknown if bytes.len() < 3 && !is_eof => return bytes,
-            Encoding::Unknown => match bytes {
-                [0xef, 0xbb, 0xbf, rest @ ..] => (Encoding::Utf8, rest),
-                [0xff, 0xfe, rest @ ..] => (Encoding::Utf16(u16::from_le_bytes), rest),
-                [0xfe, 0xff, rest @ ..] => (Encoding::Utf16(u16::from_be_bytes), rest),
-                [1..=0x7f, 0, ..] => (Encoding::Utf16(u16::from_le_bytes), bytes),
-                [0, 1..=0x7f, ..] => (Encoding::Utf16(u16::from_be_bytes), bytes),
-                _ => (Encoding::Ascii, bytes),
-            },
-            Encoding::Ascii if !bytes.is_ascii() => {
-                let (ascii, rest) = bytes.split_at(bytes.iter().take_while(|byte| byte.is_ascii()).count());
-                self.append(ascii, text);
-                match std::str::from_utf8(&rest[..rest.len().min(4)]) {
-                    Err(error) if error.valid_up_to() == 0 && error.error_len().is_none() && !is_eof => return rest,
-                    Err(error) if error.valid_up_to() == 0 => (Encoding::Windows1252, rest),
-                    _ => (Encoding::Utf8, rest),
-                }
-            }
-            Encoding::Ascii | Encoding::Utf8 => {
-                self.append(bytes, text);
-                return &[];
-            }
-            Encoding::Windows1252 => {
-                let character = |&byte: &u8| match byte {
-                    0x80..=0x9f => WINDOWS_1252[usize::from(byte - 0x80)],
-                    _ => char::from(byte),
-                };
-                self.append(bytes.iter().map(character).collect::<String>().as_bytes(), text);
-                return &[];
-            }
-            Encoding::Utf16(to_unit) => {
-                let (converted, rest) = convert_utf16(bytes, to_unit, is_eof);
-                self.append(&converted, text);
-                return rest;
-            }
-        };
-        self.encoding = encoding;
-        self.convert(rest, is_eof, text)
-    }
-
-    /// Appends UTF-8, and converts its line ends.
-    fn append(&mut self, bytes: &[u8], text: &mut Vec<u8>) {
-        if self.held_returns == 0 && !bytes.contains(&b'\r') {
-            return text.extend_from_slice(bytes);
+        let error = error.map(|_| text.len());
+        self.append(rest, text);
+        if is_last {
+            self.release_returns(text);
         }
-        for (index, part) in bytes.split(|byte| *byte == b'\r').enumerate() {
+        error
+    }
+
+    /// Appends a piece, and converts its line ends.
+    fn append(&mut self, piece: &str, text: &mut Vec<u8>) {
+        for (index, part) in piece.split('\r').enumerate() {
             match self.held_returns {
                 _ if index == 0 => {}
                 2 => text.push(b'\n'),
                 _ => self.held_returns += 1,
             }
-            match part.first() {
+            match part.as_bytes().first() {
                 None => {}
                 Some(b'\n') => self.held_returns = 0,
                 Some(_) => self.release_returns(text),
             }
-            text.extend_from_slice(part);
+            text.extend_from_slice(part.as_bytes());
         }
     }
 
@@ -136,52 +126,30 @@ impl Decoder {
     }
 }
 
-/// Returns the UTF-8 of the complete characters, and the bytes of an incomplete last one.
-fn convert_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16, is_eof: bool) -> (Vec<u8>, &[u8]) {
-    let (mut pairs, _) = bytes.as_chunks::<2>();
-    if let [complete @ .., last] = pairs
-        && (0xd800..0xdc00).contains(&to_unit(*last))
-    {
-        pairs = complete;
-    }
-    let mut converted = Vec::with_capacity(pairs.len());
-    for character in char::decode_utf16(pairs.iter().copied().map(to_unit)) {
-        match character {
-            Ok(character) => converted.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
-            Err(_) => converted.push(INVALID),
-        }
-    }
-    let rest = &bytes[2 * pairs.len()..];
-    if is_eof && !rest.is_empty() {
-        converted.push(INVALID);
-    }
-    (converted, rest)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_text_is_the_same_for_any_chunks() {
-        let cases: [(&[u8], &[u8]); 10] = [
-            (b"", b""),
-            (b"a\r", b"a\n"),
-            (b"a\rb\r\nc\r\r\nd\r\re\r\r\rf\n\r", b"a\nb\nc\nd\n\ne\n\n\nf\n\n"),
-            (b"\xef\xbb\xbfa\xff", b"a\xff"),
-            (b"abc\xf0\x9f\x98\x80\xe4", b"abc\xf0\x9f\x98\x80\xe4"),
-            (b"abc\xe4\x80\r\xc3\xa4", "abcä€\nÃ¤".as_bytes()),
-            (b"abc\xe4", "abcä".as_bytes()),
-            (b"\xff\xfea\0\r\0\n\0\x3d\xd8\x00\xde", "a\n😀".as_bytes()),
-            (b"\0a\xd8\x3d\0b", b"a\xffb"),
-            (b"a\0b", b"a\xff"),
+        let cases: [(&[u8], &str, Option<usize>); 9] = [
+            (b"", "", None),
+            (b"a\r", "a\n", None),
+            (b"a\rb\r\nc\r\r\nd\r\re\r\r\rf\n\r", "a\nb\nc\nd\n\ne\n\n\nf\n\n", None),
+            (b"\xef\xbb\xbfa\xef\xbf\xbd", "a\u{fffd}", None),
+            (b"abc\xf0\x9f\x98\x80\xe4", "abc😀\u{fffd}", Some(7)),
+            (b"a\r\xfc\r\xc3\xa4\r", "a\n\u{fffd}\nä\n", Some(2)),
+            (b"\xff\xfea\0\r\0\n\0\x3d\xd8\x00\xde", "a\n😀", None),
+            (b"\xfe\xff\0a\xd8\x3d\0b", "a\u{fffd}b", Some(1)),
+            (b"a\0b\0", "a\0b\0", Some(1)),
         ];
-        for (bytes, expected) in cases {
+        for (bytes, expected, expected_error) in cases {
             for size in 1..=bytes.len().max(1) {
-                let (mut decoder, mut text) = (Decoder::default(), Vec::new());
-                bytes.chunks(size).for_each(|chunk| decoder.push(chunk, &mut text));
-                decoder.finish(&mut text);
-                assert_eq!(text, expected, "{bytes:?} in chunks of {size}");
+                let (mut decoder, mut text, mut error) = (Decoder::default(), Vec::new(), None);
+                for chunk in bytes.chunks(size).chain([&[][..]]) {
+                    error = error.or(decoder.push(chunk, chunk.is_empty(), &mut text));
+                }
+                assert_eq!((&text[..], error), (expected.as_bytes(), expected_error), "{bytes:?} in chunks of {size}");
             }
         }
     }

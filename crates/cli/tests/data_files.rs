@@ -39,14 +39,12 @@ fn assert_refused(section: &str, data: &str, message: &str) {
     check(&show(section, data), 2, &[message]);
 }
 
-/// The text with every line end, in every encoding. Its characters must be in Latin-1.
+/// The text with every line end, in every encoding.
 fn encodings(text: &str) -> Vec<Vec<u8>> {
     let encode = |line_end| {
         let plain = text.replace('\n', line_end);
         let marked = format!("\u{feff}{plain}");
         [
-            plain.chars().map(|character| u8::try_from(character).unwrap()).collect(),
-            plain.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             plain.into_bytes(),
@@ -104,7 +102,7 @@ fn samples_are_read_as_tools_write_them() {
         "\"\",\"latency_ms\"\n\"1\",12.5\n\"2\",1072\n",
         "12.5 ms\n1.072 s\n",
         "#I/O times\nlatency (run 1 in ms)\n12.5\n1072\n",
-        "########\n# Measured in May\n########\n\"# by us, twice\"\nms\n12.5 ### fast\n1072\n",
+        "########\n# Measured in May\n########\n\"# by us, twice\"\nms\n12.5\n### fast\n1072\n",
     ] {
         assert_samples(data, &["12.5ms", "1.072s"], "");
     }
@@ -112,20 +110,19 @@ fn samples_are_read_as_tools_write_them() {
 
 #[test]
 fn doubtful_samples_cause_a_warning_or_an_error() {
-    assert_samples("ms\n12\n########\n14\n###\n", &["12ms", "14ms"], "data:3:1: warning: \"########\" is skipped as a comment");
-    assert_samples("########\n12ms\n", &["12ms"], "data:1:1: warning: \"########\" is skipped");
+    assert_samples("########\n12ms\n", &["12ms"], "");
     assert_samples("ms\n12\n\"\"\n14\n", &["12ms", "14ms"], "data:3:2: warning: this sample is empty");
     assert_samples(
         ",ms\n0,12\n1,\n2,\n",
         &["12ms"],
         "this sample is empty, and is skipped; write a value, or remove the row (and 1",
     );
-    assert_samples("ms\n12\n\n14\n\n", &["12ms", "14ms"], "data:3:1: warning: this sample is empty");
     assert_samples("ms\n12\n\n# later\n14\n\n", &["12ms", "14ms"], "");
     assert_samples("ms\n0,12\n1,14\n2,13\n", &["120us", "1.14ms", "2.13ms"], "if the file has two columns");
     let cases = [
         ("us\n850\n1.250\n", "\"1.250\" is ambiguous"),
         ("us\n850\n72,240\n", "\"72,240\" is ambiguous: \",\" may mark thousands or decimals; write 72240 or 72,2400"),
+        ("ms\n12\n########\n14\n", "it may be a comment, or a number that is too wide"),
         ("ms\n1,2,3\n", "expected a number in ms"),
         ("ms\n12\n#N/D\n", "#N/D is a spreadsheet error"),
         (",ms\n0,####\n", "\"####\" is not a value"),
@@ -193,10 +190,10 @@ fn the_other_numbers_of_a_file_decide_an_ambiguous_one() {
 
 #[test]
 fn a_warning_is_printed_once_by_every_command() {
-    let folder = folder_with(SAMPLES, "ms\n12\n########\n");
+    let folder = folder_with(SAMPLES, "ms\n12\nNaN\n");
     for command in ["run x.toml", "check x.toml", "validate x.toml", "sweep x.toml --vary nodes=3,4 --seeds 1 --out s"] {
         let output = folder.run(&common::words(command));
-        assert_eq!(output.stderr.matches("is skipped as a comment").count(), 1, "{command}: {}", output.stderr);
+        assert_eq!(output.stderr.matches("this sample is empty").count(), 1, "{command}: {}", output.stderr);
     }
 }
 
@@ -213,7 +210,7 @@ fn graphs_are_read_as_tools_write_them() {
         ("Creator \"x\"\ngraph[edge[source 0 target 1 weight 2]edge[source 1 target 2]]", "warning: ignored \"weight\""),
         ("graph [ edge [ source 0 target 0 ] edge [ source 0 target 1 ] edge [ source 1 target 2 ] ]", "to itself is skipped"),
         ("graph { 0 -- 1 [label=\"5 ms\"]; 1 -- 2 [color=red] }", "\"5 ms\" is ignored"),
-        ("0 1\n######## 2\n1 2\n", "is skipped as a comment"),
+        ("0 1\n######## 2\n1 2\n", ""),
     ];
     for (data, warning) in sample(3, accepted) {
         assert_reads(GRAPH, data, "/topology/edge-list/edges", &json!([[0, 1], [1, 2]]), warning);
@@ -221,8 +218,8 @@ fn graphs_are_read_as_tools_write_them() {
     let refused = [
         ("0;1.000\n", "invalid node \"1.000\""),
         ("0,1\n####,2\n", "\"####\" is not a value"),
-        ("0 1 {'weight': 1, 'a': 2}\n", "unexpected third column"),
-        ("<?xml version=\"1.0\"?>\n<graphml>", "write GML, DOT, or one edge per line"),
+        ("<?xml version=\"1.0\"?>\n<graphml>", "the file ends before </graphml>"),
+        ("<?xml version=\"1.0\"?>\n<gexf>", "write GraphML, GML, DOT, or one edge per line"),
         ("graph [ edge [ source 0 target 1 latency 5 ] ]", "invalid latency \"5\"; give it a unit"),
         ("graph [ edge [ source 0 target 1 loss 5 ] ]", "5 is not a probability"),
         ("graph [ node [ id 0 ] edge [ source 0 target 1 ] ]", "no node has the id 1"),
@@ -282,8 +279,8 @@ fn the_header_of_a_price_list_gives_its_units() {
         prices("traffic;from;cents per GB", "100 MB", "$50").replace(';', "   ").into_bytes(),
         b",traffic,from,price\n0,in-zone,0GB,0\n1,in-region,0GB,0\n2,between-regions,0GB,0\n3,between-regions,100MB,50.0\n"
             .to_vec(),
-        encodings(&prices("traffic;from;¢/GB", "100MB", "5.000,0")).swap_remove(12),
-        encodings(&prices("", "100MB", "50")).swap_remove(8),
+        encodings(&prices("traffic;from;¢/GB", "100MB", "5.000,0")).swap_remove(8),
+        encodings(&prices("", "100MB", "50")).swap_remove(4),
     ];
     for data in sample(2, lists) {
         assert_eq!(price_table(&data).success(), expected, "{}", String::from_utf8_lossy(&data));

@@ -73,6 +73,7 @@ mod report;
 mod request_traces;
 mod reservations;
 mod result_folders;
+mod saved_files;
 mod schema;
 mod search;
 mod server_museum;

@@ -69,7 +69,6 @@ fn samples_come_from_a_column_or_from_ping() {
         ("", "host,latency\na,2\n", "add a key such as unit = \"ms\""),
         ("", "0.1\t10.0.0.1\t\n0.2\t10.0.0.1\t0.5\n", "add column = 1 or 3 beside \"file\", and a unit"),
         ("", "host,latency_ms\n,ms\na,2\n", "this row has only units"),
-        ("strict = false", "note,latency_ms\nc,1\n\"a\nb\",2\n", "this quoted cell continues on the next line"),
         ("unit = 's'", "latency_ms\n2\n", "\"latency_ms\" contradicts unit"),
         ("", "Title\n\nhost,latency_ms\na,x\n", "d:4:3: error"),
     ];
@@ -81,19 +80,18 @@ fn samples_come_from_a_column_or_from_ping() {
 #[test]
 fn no_row_vanishes_as_a_comment() {
     let tickets = "ticket,host,start,end\n#4711,n1,2,4\nINC-7,n0,6,7\n#4713,n0,9,10\n";
-    let doubt = "d:2:1: warning: this is skipped as a comment, but may be cells of a row; beside \"file\", add strict = true";
     let cases = [
+        ("", tickets, "3 rows over 10s", ""),
+        ("strict = true", tickets, "3 rows over 10s", ""),
         (
-            "",
+            "strict = false",
             tickets,
             "1 row over 7s; 1 outage of 1 node in the run; uses start, end, host as node; ignores ticket; skips 2 comments",
-            doubt,
+            "",
         ),
-        ("strict = true", tickets, "3 rows over 10s", ""),
-        ("strict = false", tickets, "1 row over 7s", ""),
-        ("", "# host,start,end\nhost,start,end\n# a remark\nn1,2,4 # another\n", "1 row over 4s", ""),
+        ("strict = false", "# host,start,end\nhost,start,end\n# a remark\nn1,2,4 # another\n", "1 row over 4s", ""),
         ("", "host,start,note,end\nn0,1,x,2\nn1,2,issue #4,5\n", "2 rows over 5s", ""),
-        ("", "start,end,node\n1,2,rack #1\n3,4,rack #2\n", "2 rows over 4s", "may be cells of a row"),
+        ("", "start,end,node\n1,2,rack #1\n3,4,rack #2\n", "2 rows over 4s; 2 outages of 2 nodes", ""),
         ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,n0,7\n", "2 rows over 7s", ""),
         ("", "# Exported in May\nstart,colour,host,end\n2,#ff0000,n1,4\n", "1 row over 4s", ""),
         (
@@ -102,7 +100,7 @@ fn no_row_vanishes_as_a_comment() {
             "2 rows over 7s",
             "",
         ),
-        ("", "host,start,end,note\nn0,1,2,\"see\nn1,3,4,below\"\n", "2 rows over 4s", "may go on in the next"),
+        ("", "host,start,end,note\nn0,1,2,\"see\nn1,3,4,below\"\n", "1 row over 2s", ""),
         ("strict = true", "host,start,end,note\nn0,1,2,\"see\nn1,3,4,below\"\n", "1 row over 2s", ""),
         (
             "",
@@ -295,15 +293,10 @@ fn a_hash_is_text_where_a_row_needs_it() {
         (shown.stdout.matches("for = \"1s\"").count() + shown.stdout.matches("restart =").count(), &*shown.stderr),
         (2, "")
     );
-    assert_understood(
-        2,
-        SAMPLES,
-        "title,latency_ms\nBug #13,4\n#14 again,9\nplain,6\n",
-        "2 rows, one-way: 4ms to 6ms",
-        "skipped as a comment",
-    );
+    assert_understood(2, SAMPLES, "title,latency_ms\nBug #13,4\n#14 again,9\nplain,6\n", "3 rows, one-way: 4ms to 9ms", "");
     // As text, this comment would be no time.
-    let commented = folder(2, OUTAGES, "host,start,end\ndb1,1,2\ndb2,3 # failed, sadly\n").run(&["validate", "s.toml"]);
+    let commented = folder(2, &format!("{OUTAGES}strict = false"), "host,start,end\ndb1,1,2\ndb2,3 # failed, sadly\n")
+        .run(&["validate", "s.toml"]);
     check(&commented, 0, &["this outage has no end"]);
 }
 

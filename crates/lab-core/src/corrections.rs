@@ -17,7 +17,7 @@ use quorate_scenario::metrics::headlines::{FAILOVER_TIME, is_headline};
 use quorate_scenario::metrics::{Trait, nature_of};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::RIGHT_VARIANT;
-use quorate_scenario::text::stored::{former_bug_of, is_at_most};
+use quorate_scenario::text::stored::{LAST_GUESSING_VERSION, former_bug_of, is_at_most};
 use std::fmt;
 
 /// The part of a repeated run that differs from the stored one.
@@ -233,6 +233,12 @@ const CORRECTIONS: &[Correction] = &[
             let is_of_transport = |name: &String| name.starts_with("transport.");
             plan.network.has_tcp() && (change == Change::Run || inputs(plan, change).iter().any(is_of_transport))
         },
+    },
+    Correction {
+        name: "data-files",
+        text: "a table's separator is the one that gives its columns, and a lost or backdated ping is no sample",
+        after: LAST_GUESSING_VERSION,
+        can_cause: |plan, change| change == Change::Run && !plan.data_files.0.is_empty(),
     },
 ];
 

@@ -58,7 +58,7 @@ fn included_files_are_inlined_into_the_plan() {
     assert_eq!(of_round_trips.network.link.latency, Distribution::empirical(vec![206_000, 199_000, 750_000, 6_000_000]));
     let plan = parse_with_samples(b"412us\n398us\r\n1.5ms\n12ms").unwrap();
     assert_eq!(plan.network.link.latency, Distribution::empirical(vec![412_000, 398_000, 1_500_000, 12_000_000]));
-    for text in ["# x\n  0.398ms\n\n412us # y\n1500us\n12ms\n", "delay [us]\n412\n398\n1500\n12000"] {
+    for text in ["# x\n  0.398ms\n\n412us\n# y\n1500us\n12ms\n", "delay [us]\n412\n398\n1500\n12000"] {
         assert_eq!(parse_with_samples(text.as_bytes()).as_ref(), Ok(&plan), "{text:?}");
     }
     assert!(parse_with_samples(b"\"ms\"\n.412\n").is_err());

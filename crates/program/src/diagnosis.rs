@@ -4,9 +4,10 @@
 use crate::envelope::{excerpt, shorten};
 use crate::output::without_colours;
 use std::collections::VecDeque;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use walkdir::{DirEntry, WalkDir};
 
 /// In lower case, and by falling severity. The quoted ones are MongoDB's levels.
 const SIGNS: [&[&str]; 2] = [
@@ -75,19 +76,9 @@ fn quote<'l>(caption: &str, lines: impl Iterator<Item = &'l str>) -> String {
 
 /// Sorted by path.
 fn log_files(folder: &Path) -> Vec<PathBuf> {
-    let (mut found, mut folders) = (Vec::new(), vec![folder.to_path_buf()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            let (path, Ok(kind)) = (entry.path(), entry.file_type()) else { continue };
-            if kind.is_dir() {
-                folders.push(path);
-            } else if kind.is_file() && path.extension().is_some_and(|own| LOG_EXTENSIONS.iter().any(|other| own == *other)) {
-                found.push(path);
-            }
-        }
-    }
-    found.sort_unstable();
-    found
+    let is_log = |path: &PathBuf| path.extension().is_some_and(|own| LOG_EXTENSIONS.iter().any(|other| own == *other));
+    let files = WalkDir::new(folder).sort_by_file_name().into_iter().flatten().filter(|entry| entry.file_type().is_file());
+    files.map(DirEntry::into_path).filter(is_log).collect()
 }
 
 /// The alarms and the last lines of a file. `None` if it is empty or no text, like a write-ahead log.

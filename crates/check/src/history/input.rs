@@ -3,7 +3,7 @@
 use super::events::{EventReader, Guess, Layout, NoLayout};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
 use super::{History, Model, Recording};
-use crate::decode::Decoder;
+use crate::decode::{Decoder, NOT_UTF8, count_line_ends};
 
 /// Detects the format of a history from its first bytes and delegates to the parser for that format.
 pub struct HistoryReader {
@@ -66,7 +66,7 @@ impl HistoryReader {
 
     /// Reads the next chunk of the file, in any encoding that [`crate::decode`] knows.
     pub fn read(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
-        self.decoder.push(chunk, &mut self.pending);
+        self.decode(chunk, false)?;
         if self.pending.len() < self.retry_threshold { Ok(()) } else { self.read_pending(false) }
     }
 
@@ -83,12 +83,21 @@ impl HistoryReader {
 
     /// Like [`HistoryReader::finish`], but also returns what else the file says, and accepts an event log without operations.
     pub fn finish_recording(mut self, is_late: &dyn Fn() -> bool) -> Result<Recording, ReadError> {
-        self.decoder.finish(&mut self.pending);
+        self.decode(&[], true)?;
         self.read_pending(true)?;
         match self.reader.expect("the format is always known at the end of the input") {
             FormatReader::Quorate(reader) => reader.finish_recording().map_err(ReadError::Malformed),
             FormatReader::Events(reader) => reader.finish(self.model, self.init.as_deref(), self.bytes_max, is_late),
         }
+    }
+
+    fn decode(&mut self, chunk: &[u8], is_last: bool) -> Result<(), ReadError> {
+        let Some(offset) = self.decoder.push(chunk, is_last, &mut self.pending) else { return Ok(()) };
+        self.pending.truncate(offset);
+        let line = self.line_count() + count_line_ends(&self.pending) + 1;
+        // An earlier error comes first, wherever the chunks end.
+        self.read_pending(false)?;
+        Err(ReadError::Malformed(Malformed { line, column: 1, message: NOT_UTF8.to_string() }))
     }
 
     /// Reads as many pending bytes as possible.

@@ -1,13 +1,14 @@
 //! The times of files, by the node's wall clock. The kernel's own times are real, so they would not repeat.
 
 use quorate_collections::ChunkMap;
-use std::fs::{self, Metadata};
+use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
 use libc::{S_IFMT, S_IFREG, stat};
+use walkdir::{DirEntry, WalkDir};
 
 use super::abi::Unit::Nanos;
 use super::aliases::Area;
@@ -85,15 +86,9 @@ impl TimeTable {
 
     /// The result names files by path, because undoing changes after a crash gives some of them other inodes.
     pub(super) fn save(&self, folder: &Path) -> FileTimes {
-        let (mut saved, mut paths) = (Vec::new(), vec![folder.to_path_buf()]);
-        while let Some(path) = paths.pop() {
-            let Ok(metadata) = path.symlink_metadata() else { continue };
-            if metadata.is_dir() {
-                paths.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
-            }
-            saved.extend(self.stamps.get(&file_id(&metadata)).map(|stamps| (path, *stamps)));
-        }
-        FileTimes(saved)
+        let paths = WalkDir::new(folder).into_iter().flatten().map(DirEntry::into_path);
+        let with_stamps = |path: PathBuf| self.stamps.get(&file_id(&path.symlink_metadata().ok()?)).map(|stamps| (path, *stamps));
+        FileTimes(paths.filter_map(with_stamps).collect())
     }
 
     pub(super) fn restore(&mut self, FileTimes(saved): FileTimes) {

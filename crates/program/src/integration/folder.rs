@@ -15,6 +15,7 @@ use quorate_harness::options::Values;
 use quorate_host::{Launch, TestLaunch};
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
+use walkdir::{DirEntry, WalkDir};
 
 /// The lanes above this one seed a node's other programs.
 const FIRST_LANE: u32 = u32::MAX - 16;
@@ -31,18 +32,18 @@ fn named_paths<'w>(client: &'w [String], folder: &Path) -> impl Iterator<Item = 
 
 /// Adds a path within `folder`, and everything below it.
 pub(crate) fn list(folder: &Path, path: &Path, found: &mut ChunkSet<PathBuf>) -> io::Result<()> {
-    let metadata = folder.join(path).metadata()?;
-    if metadata.is_dir() {
-        for entry in fs::read_dir(folder.join(path))? {
-            let entry = entry?;
-            // The scenario's folder may contain those of the runs.
-            if entry.path().exists() && !entry.file_name().to_string_lossy().starts_with(PREFIX) {
-                list(folder, &path.join(entry.file_name()), found)?;
+    let root = folder.join(path);
+    // The scenario's folder may contain those of the runs.
+    let is_of_run = |entry: &DirEntry| entry.depth() > 0 && entry.file_name().to_string_lossy().starts_with(PREFIX);
+    for entry in WalkDir::new(&root).follow_links(true).into_iter().filter_entry(|entry| !is_of_run(entry)) {
+        match entry {
+            Ok(entry) if entry.file_type().is_dir() || entry.file_type().is_file() => {
+                found.insert(path.iter().chain(entry.relative_path()).collect());
             }
+            // A link within the folder may dangle, or lead back to a folder above it.
+            Err(error) if error.depth() == 0 || !error.path().is_some_and(Path::is_symlink) => return Err(error.into()),
+            _ => {}
         }
-    }
-    if metadata.is_dir() || metadata.is_file() {
-        found.insert(path.to_path_buf());
     }
     Ok(())
 }

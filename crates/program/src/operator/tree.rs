@@ -5,6 +5,7 @@ use sha2::{Digest, Sha256};
 use std::fs::{self, Metadata};
 use std::io;
 use std::path::{Path, PathBuf};
+use walkdir::WalkDir;
 
 /// The entries of a folder, with relative paths. A folder precedes its content, and the root is the first.
 pub(super) struct Tree {
@@ -14,15 +15,11 @@ pub(super) struct Tree {
 
 impl Tree {
     pub(super) fn of(root: &Path) -> io::Result<Tree> {
-        let (mut entries, mut unread) = (Vec::new(), vec![PathBuf::new()]);
-        while let Some(path) = unread.pop() {
+        let mut entries = Vec::new();
+        // The digests depend on this order.
+        for entry in WalkDir::new(root).sort_by(|one, other| other.file_name().cmp(one.file_name())) {
+            let path = entry?.relative_path().to_path_buf();
             let metadata = root.join(&path).symlink_metadata()?;
-            if metadata.is_dir() {
-                let children = fs::read_dir(root.join(&path))?.map(|entry| Ok(path.join(entry?.file_name())));
-                let mut children = children.collect::<io::Result<Vec<_>>>()?;
-                children.sort_unstable();
-                unread.extend(children);
-            }
             if metadata.is_dir() || metadata.is_file() || metadata.is_symlink() {
                 entries.push((path, metadata));
             }

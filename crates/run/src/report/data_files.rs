@@ -42,7 +42,7 @@ pub(super) fn add_to_json(plan: &Plan, report: &mut Value) {
 }
 
 fn describe(file: &DataFile) -> String {
-    let Reading { rows, columns, content } = &file.reading;
+    let Reading { rows, columns, skipped, content } = &file.reading;
     let mut parts = describe_content(&count_with_noun(*rows as u64, "row"), *rows, content);
     let describe_column = |(role, name): &(&str, String)| match *role {
         "latency" => name.clone(),
@@ -55,9 +55,9 @@ fn describe(file: &DataFile) -> String {
     if !columns.ignored.is_empty() {
         parts.push(format!("ignores {}", abridge(&columns.ignored)));
     }
-    parts.extend(file.skipped.title.iter().map(|title| format!("skips the title {}", quoted(title))));
-    if file.skipped.comments > 0 {
-        parts.push(format!("skips {}", count_with_noun(file.skipped.comments as u64, "comment")));
+    parts.extend(skipped.title.iter().map(|title| format!("skips the title {}", quoted(title))));
+    if skipped.comments > 0 {
+        parts.push(format!("skips {}", count_with_noun(skipped.comments as u64, "comment")));
     }
     format!("{}: {}", file.path.as_ref().unwrap_or(&file.key), parts.join("; "))
 }
@@ -120,7 +120,7 @@ fn abridge(items: &[String]) -> String {
 }
 
 fn to_json(file: &DataFile) -> Value {
-    let Reading { rows, columns, content } = &file.reading;
+    let Reading { rows, columns, skipped, content } = &file.reading;
     let direction_name = |direction: &Direction| match direction {
         Direction::OneWay => "one-way",
         Direction::RoundTrip => "round-trip",
@@ -148,8 +148,8 @@ fn to_json(file: &DataFile) -> Value {
     };
     let used: Vec<Value> = columns.used.iter().map(|(role, name)| json!({ "column": name, "as": role })).collect();
     let mut object = json!({
-        "key": file.key, "file": file.path, "kind": kind, "rows": rows, "used": used, "ignored": columns.ignored, "title": file.skipped.title,
-        "comments": file.skipped.comments,
+        "key": file.key, "file": file.path, "kind": kind, "rows": rows, "used": used, "ignored": columns.ignored, "title": skipped.title,
+        "comments": skipped.comments,
     });
     details.as_object().into_iter().flatten().for_each(|(name, value)| object[name] = value.clone());
     object

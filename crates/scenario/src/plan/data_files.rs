@@ -19,12 +19,11 @@ pub struct DataFile {
     pub key: String,
     /// As the scenario writes it. `None` if the scenario holds the rows.
     pub path: Option<String>,
-    pub skipped: Skipped,
     pub reading: Reading,
 }
 
 /// The lines of a file that are skipped without a warning.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Skipped {
     /// The first line of a title.
     pub title: Option<String>,
@@ -36,6 +35,7 @@ pub struct Reading {
     /// The number of rows with data, without those that were skipped.
     pub rows: usize,
     pub columns: ColumnUsage,
+    pub skipped: Skipped,
     pub content: DataContent,
 }
 

@@ -2,15 +2,16 @@
 //! This crate does no I/O, so the caller of `parse` supplies the contents.
 
 use super::Source;
-use super::cells::Diagnostic;
 use super::cells::source::{holds_rows, is_inline};
+use super::cells::{Diagnostic, ping};
 use super::error::{Origin, ParseResult, Problem, line_column};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
+use super::stored;
 use super::tree::{Content, Position};
 use crate::escape::one_line;
 use crate::units::quoted;
-use quorate_check::decode::decode;
+use quorate_check::decode::{NOT_UTF8, Text, decode};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::RequestTrace;
 use std::sync::Arc;
@@ -53,7 +54,7 @@ struct FileContent {
     /// The file's name in error messages, usually the resolved path.
     name: String,
     /// The file's decoded content, or the reason why the file could not be read.
-    bytes: Result<Arc<Vec<u8>>, String>,
+    text: Result<Arc<Text>, String>,
 }
 
 impl Files {
@@ -69,12 +70,13 @@ impl Files {
 
     /// Adds the content of a file, or the reason why it could not be read. `name` is for error messages.
     pub fn add(&mut self, file: RequiredFile, name: impl Into<String>, bytes: Result<Vec<u8>, String>) {
-        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| Arc::new(decode(&bytes))) });
+        let text = bytes.map(|bytes| Arc::new(stored::as_it_was_decoded(decode(&bytes), &bytes, self)));
+        self.contents.insert(file, FileContent { name: name.into(), text });
     }
 
     /// The decoded content of a file, or `None` if it was not added or could not be read.
     pub fn content(&self, file: &RequiredFile) -> Option<&[u8]> {
-        self.contents.get(file)?.bytes.as_deref().ok().map(Vec::as_slice)
+        self.contents.get(file)?.text.as_deref().ok().map(|text| &text.bytes[..])
     }
 
     pub(super) fn known_trace(&self, reference: &str) -> Option<&Arc<RequestTrace>> {
@@ -88,7 +90,7 @@ impl Files {
             Origin::File | Origin::Flag(_) => None,
         };
         match included {
-            Some(FileContent { name, bytes: Ok(bytes) }) => (name.clone(), bytes),
+            Some(FileContent { name, text: Ok(text) }) => (name.clone(), &text.bytes),
             _ => (scenario.name.clone(), scenario.bytes),
         }
     }
@@ -110,7 +112,7 @@ pub(crate) struct IncludedFile<'a> {
     value: SpannedValue<'a>,
     required_file: RequiredFile,
     name: &'a str,
-    bytes: &'a [u8],
+    text: &'a Text,
 }
 
 impl<'a> SpannedValue<'a> {
@@ -127,16 +129,16 @@ impl<'a> SpannedValue<'a> {
     pub(super) fn included_up_to(&self, bytes_max: usize) -> ParseResult<IncludedFile<'a>> {
         let file = parse_required_file(self)?;
         match self.context.files.contents.get(&file) {
-            Some(FileContent { bytes: Ok(bytes), .. }) if bytes.len() > bytes_max => Err(self.problem(format!(
+            Some(FileContent { text: Ok(text), .. }) if text.bytes.len() > bytes_max => Err(self.problem(format!(
                 "{} is too long: {} bytes; the maximum for an included file is {bytes_max} ({} MiB)",
                 quoted(&file.path),
-                bytes.len(),
+                text.bytes.len(),
                 bytes_max >> 20
             ))),
-            Some(FileContent { bytes: Ok(bytes), name }) => {
-                Ok(IncludedFile { value: self.clone(), required_file: file, name, bytes })
+            Some(FileContent { text: Ok(text), name }) => {
+                Ok(IncludedFile { value: self.clone(), required_file: file, name, text })
             }
-            Some(FileContent { bytes: Err(reason), name }) => Err(self.problem(format!("cannot read {name}: {reason}"))),
+            Some(FileContent { text: Err(reason), name }) => Err(self.problem(format!("cannot read {name}: {reason}"))),
             None => Err(self.problem(format!("{} was not supplied with the scenario", quoted(&file.path)))),
         }
     }
@@ -149,17 +151,22 @@ impl<'a> IncludedFile<'a> {
     }
 
     pub(super) fn bytes(&self) -> &'a [u8] {
-        self.bytes
+        &self.text.bytes
     }
 
     /// Passes the file's text to `parse`, and attributes the resulting error or warnings to this file.
     pub(super) fn parse<T>(&self, parse: impl FnOnce(&'a str, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>) -> ParseResult<T> {
-        let text = super::decode_utf8(self.bytes).map_err(|problem| self.with_origin(problem))?;
+        let text = std::str::from_utf8(self.bytes()).expect("the decoder writes UTF-8");
+        // Windows writes the output of `ping` in a code page, but its numbers are ASCII.
+        if let Some(offset) = self.text.first_error.filter(|_| !self.value.context.is_stored && !ping::is_output(text)) {
+            let span = offset..text.ceil_char_boundary(offset + 1);
+            return Err(self.with_origin(Problem::without_position(NOT_UTF8).with_span(span).with_label("not UTF-8")));
+        }
         let mut warnings = Vec::new();
         let parsed = parse(text, &mut warnings).map_err(|error| {
             self.with_origin(Problem::without_position(error.message).with_span(error.span).with_label("here"))
         })?;
-        let lines = warnings.iter().map(|warning| format_warning(self.name, self.bytes, warning));
+        let lines = warnings.iter().map(|warning| format_warning(self.name, self.bytes(), warning));
         self.value.context.warnings.borrow_mut().extend(lines);
         Ok(parsed)
     }

@@ -1,5 +1,6 @@
 //! Parses and writes latencies: a duration, or a table with a distribution.
 
+use super::cells::source::FORM_KEYS;
 use super::check_keys::check_keys;
 use super::error::{ParseResult, Problems};
 use super::samples::parse_sample_file;
@@ -92,7 +93,9 @@ fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
         "empirical" => {
             let samples = match (options.get("samples"), options.get("file")) {
                 (Some(list), None) => {
-                    if let Some(key) = ["column", "unit", "round-trip", "strict"].into_iter().find_map(|key| options.get(key)) {
+                    if let Some(key) =
+                        ["column", "unit", "round-trip"].into_iter().chain(FORM_KEYS).find_map(|key| options.get(key))
+                    {
                         return Err(key.problem("has no effect without \"file\"; remove this key"));
                     }
                     require_list(&list, "\"5ms\"")?.iter().map(SpannedValue::duration).collect::<ParseResult<_>>()?

@@ -7,6 +7,7 @@ mod pairs;
 
 use super::INCLUDED_BYTES_MAX;
 use super::cells::ColumnChoice;
+use super::cells::source::FORM_KEYS;
 use super::error::ParseResult;
 use super::latency::parse_latency;
 use super::nodes::Cluster;
@@ -30,7 +31,7 @@ const SAMPLES: &str = "samples";
 pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>, has_fallback: bool) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
     if let Some(key) =
-        ["column", "repeats", "strict"].into_iter().find_map(|key| value.get(key)).filter(|_| value.get("file").is_none())
+        ["column", "repeats"].into_iter().chain(FORM_KEYS).find_map(|key| value.get(key)).filter(|_| value.get("file").is_none())
     {
         return Err(key.problem("has no effect without \"file\"; remove this key"));
     }
@@ -130,7 +131,8 @@ fn summarize(measurements: &Measurements, repeats: &'static str) -> Reading {
         range: DurationRange::of(values),
         repeats: measurements.repeats.as_ref().map(|_| repeats),
     };
-    Reading { rows: measurements.row_count, columns: measurements.pair_columns.clone().unwrap_or_default(), content }
+    let columns = measurements.pair_columns.clone().unwrap_or_default();
+    Reading { rows: measurements.row_count, columns, skipped: measurements.skipped.clone(), content }
 }
 
 fn median(values: &[u64]) -> Option<u64> {

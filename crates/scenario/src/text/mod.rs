@@ -206,6 +206,7 @@ fn parse_root(
         data_files: &RefCell::default(),
         bodies: &[],
         is_stored: files.is_stored || root.get("schedule").is_some_and(|schedule| schedule.get("digest").is_some()),
+        comment_rules: stored::comment_rules(&root, files),
     };
     // To tell whether a case changes the runs, the scenario is also parsed without it.
     if changed.is_some() {
@@ -294,6 +295,7 @@ pub fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue
         data_files: &RefCell::default(),
         bodies: &[],
         is_stored: false,
+        comment_rules: stored::CURRENT_COMMENT_RULES,
     };
     visit(&SpannedValue::root(root, context))
 }

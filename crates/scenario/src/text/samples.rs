@@ -5,12 +5,13 @@ use super::INCLUDED_BYTES_MAX;
 use super::cells::latencies::{find_latencies, header_unit, names_latency, names_round_trips};
 use super::cells::numbers::{self, NumberFormat, is_missing, starts_like_number, time_unit};
 use super::cells::records::{Records, cell_at, is_json, summary_warning};
-use super::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, SPACES, Shape, Sheet, ping};
+use super::cells::values::is_number;
+use super::cells::{Cell, ColumnChoice, Diagnostic, Repeated, Sheet, joined, ping};
 use super::error::ParseResult;
 use super::schema::latency::ROUND_TRIP;
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
-use crate::plan::{ColumnUsage, DataContent, Direction, DurationRange, Reading};
+use crate::plan::{ColumnUsage, DataContent, Direction, DurationRange, Reading, Skipped};
 use crate::units::{self, quoted};
 use quorate_engine::latency::Distribution;
 use quorate_engine::time::Nanos;
@@ -26,6 +27,7 @@ struct Samples<'a> {
     unit: Option<&'static str>,
     separator: Option<char>,
     columns: ColumnUsage,
+    skipped: Skipped,
     is_ping: bool,
 }
 
@@ -64,94 +66,71 @@ pub(super) fn parse_round_trip(value: &SpannedValue<'_>) -> ParseResult<Option<b
 }
 
 fn read_samples(sheet: Sheet<'_>, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Nanos>, Reading), Diagnostic> {
-    let text = sheet.text;
-    let parse = |samples: Result<_, Diagnostic>, warnings: &mut Vec<Diagnostic>| parse_values(samples?, keys, warnings);
-    let table = || Records::of_table(sheet, "latency_ms");
-    if keys.column.is_some() || is_json(text) {
-        return parse(read_table(table()?, keys, warnings), warnings);
+    let may_be_ping = keys.column.is_none() && !is_json(sheet.text);
+    if let Some(cells) = may_be_ping.then(|| ping::read_round_trips(sheet.text, warnings)).flatten() {
+        return parse_values(Samples { cells, unit: Some("ms"), is_ping: true, ..Samples::default() }, keys, warnings);
     }
-    parse(read_column(sheet, keys, warnings), warnings).or_else(|mut error| {
-        warnings.clear();
-        if let Some(cells) = ping::read_round_trips(text, warnings) {
-            return parse(Ok(Samples { cells, unit: Some("ms"), is_ping: true, ..Samples::default() }), warnings);
-        }
-        // Two numbers around a comma may also be one.
-        let has_columns = |records: &Records<'_>| match records.columns().count() {
-            0 | 1 => false,
-            _ if records.separator == Some(SPACES) && records.sample().len() < records.columns().count() => false,
-            2 => records.separator != Some(',') || records.first_row().iter().any(|cell| !starts_like_number(cell.text)),
-            _ => true,
-        };
-        if text.get(error.span.clone()).and_then(|cell| cell.split_once(',')).is_some_and(|(_, rest)| rest.contains('.')) {
-            error.message += "; if these are two columns, add column = 2";
-        }
-        let records = table().ok().filter(has_columns).ok_or(error);
-        let samples = parse(records.and_then(|records| read_table(records, keys, warnings)), warnings);
-        samples.map_err(|error| ping::unreadable_reply(text).unwrap_or(error))
-    })
+    let advice = "write one duration per line, such as 12.5ms";
+    let records = sheet.records(advice, warnings, &|records| has_samples(records, keys))?;
+    let values = read_table(records, keys, warnings).and_then(|samples| parse_values(samples, keys, warnings));
+    values.map_err(|error| ping::unreadable_reply(sheet.text).filter(|_| may_be_ping).unwrap_or(error))
 }
 
-/// Reads a file with a single column, apart from an index without a name.
-fn read_column<'a>(sheet: Sheet<'a>, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<Samples<'a>, Diagnostic> {
-    let (mut samples, mut index_columns) = (Samples { unit: keys.unit, ..Samples::default() }, 0);
-    let (mut missing, mut previous_end) = (Repeated::default(), 0);
-    samples.separator = cells::for_each_row(sheet, Shape::Column, warnings, |row| {
-        // A spreadsheet writes an empty cell of a single column as an empty line.
-        let gap = std::mem::replace(&mut previous_end, row[row.len() - 1].span.end)..row[0].span.start;
-        if let Some(offset) = empty_line(&sheet.text[gap.clone()]).filter(|_| samples.header.is_some()) {
-            missing.add(|| Diagnostic::new(gap.start + offset..gap.start + offset, EMPTY_SAMPLE));
-        }
-        let values = if row.len() > index_columns { &row[index_columns..] } else { row };
-        let mut filled_cells = values.iter().filter(|cell| !cell.text.is_empty());
-        let cell = filled_cells.next().unwrap_or(&values[0]);
-        if let Some(second) = filled_cells.next() {
-            let advice = "add column = its name or number, or write one sample per line, with a decimal point, such as 12.5ms";
-            return Err(second.diagnostic(format!("unexpected second column; {advice}")));
-        }
-        if is_missing(cell.text) {
-            missing.add(|| cell.diagnostic(EMPTY_SAMPLE));
-        } else if samples.header.is_none() && samples.cells.is_empty() && !starts_like_number(cell.text) {
-            samples.set_header(cell)?;
-            if samples.unit.is_none() && !names_latency(cell.text) || cell.text.starts_with(['<', '>']) && keys.unit.is_some() {
-                let advice = "write 12.5ms, or the header latency_ms above plain numbers, or add unit = \"ms\"";
-                return Err(
-                    cell.diagnostic(format!("{} is neither a duration nor a header with a unit; {advice}", quoted(cell.text)))
-                );
-            }
-            index_columns = cells::unnamed_columns(row);
-        } else if samples.header.as_ref().is_none_or(|header| header.text != cell.text) {
-            samples.add(cell)?;
-        }
-        Ok(())
-    })?;
-    if samples.header.is_none() && samples.cells.is_empty() {
-        return Err(Diagnostic::new(0..0, "the file is empty; write one duration per line, such as 12.5ms"));
+/// Decides whether the table has a header, and returns the column of the samples.
+fn find_column(records: &mut Records<'_>, keys: &Keys) -> Result<usize, Diagnostic> {
+    let has_names = records.starts_with_names() && !records.first_row().iter().all(|cell| is_missing(cell.text));
+    records.has_header = matches!(keys.column, Some(ColumnChoice::Name(_))) || has_names;
+    match (&keys.column, &Vec::from_iter(records.columns())[..]) {
+        (None, [only]) => Ok(*only),
+        _ => find_latencies(records, keys.column.as_ref(), &[]),
     }
-    warnings.extend(missing.into_warning());
-    if samples.separator.is_none() {
-        warnings.extend(two_columns_warning(&samples.cells, samples.header.is_some()));
+}
+
+fn is_named(header: &str) -> bool {
+    names_latency(header) || header_unit(header) != Ok(None)
+}
+
+/// Whether the table begins with a sample whose unit is known.
+fn has_samples(records: &mut Records<'_>, keys: &Keys) -> bool {
+    let Ok(index) = find_column(records, keys) else { return false };
+    let first_row = joined(records.text(), records.first_row());
+    // `12,5 ms` is one number, unless the scenario counts columns.
+    if keys.column.is_none() && records.separator == Some(',') && is_number(first_row.text) {
+        return false;
     }
-    samples.columns.used.extend(samples.header.iter().map(|header| ("latency", header.text.to_string())));
-    Ok(samples)
+    let Some(first) = records.first_values(index).find(|cell| !is_missing(cell.text)) else { return false };
+    let has_own_unit = !numbers::split_unit(first.text).1.is_empty();
+    let is_known = match records.has_header {
+        true if records.needs_usual_names => is_named(records.header(index)) || keys.column.is_some(),
+        true => is_named(records.header(index)) || keys.unit.is_some() || has_own_unit && records.columns().count() > 1,
+        false => keys.unit.is_some() || has_own_unit,
+    };
+    is_known && is_number(first.text)
 }
 
 fn read_table<'a>(mut records: Records<'a>, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<Samples<'a>, Diagnostic> {
-    records.has_header = matches!(keys.column, Some(ColumnChoice::Name(_))) || records.starts_with_names();
-    let index = find_latencies(&records, keys.column.as_ref(), &[])?;
-    let columns = records.usage(&[("latency", index)]);
+    let index = find_column(&mut records, keys)?;
+    let is_single_column = records.columns().count() == 1;
+    let columns =
+        if is_single_column && !records.has_header { ColumnUsage::default() } else { records.usage(&[("latency", index)]) };
     let mut samples = Samples { unit: keys.unit, separator: records.separator, columns, ..Samples::default() };
     if records.has_header {
-        samples.set_header(&records.first_row()[index])?;
+        let header = &records.first_row()[index];
+        samples.set_header(header)?;
+        let is_unknown = samples.unit.is_none() && !names_latency(header.text) && keys.column.is_none();
+        if is_single_column && (is_unknown || header.text.starts_with(['<', '>'])) {
+            let advice = "write 12.5ms, or the header latency_ms above plain numbers, or add unit = \"ms\"";
+            return Err(
+                header.diagnostic(format!("{} is neither a duration nor a header with a unit; {advice}", quoted(header.text)))
+            );
+        }
     }
     let (mut missing, mut summaries) = (Repeated::default(), Repeated::default());
     records.for_each(warnings, |row| {
         match (cell_at(row, index), summary_warning(row)) {
             (_, Some(warning)) => summaries.add(|| warning),
-            (_, None) if index >= row.len() && row[row.len() - 1].text.starts_with('"') => {
-                return Err(row[0].diagnostic("this row ends within quotes"));
-            }
             (cell, _) if is_missing(cell.text) => missing.add(|| cell.diagnostic(EMPTY_SAMPLE)),
-            (cell, _) if !starts_like_number(cell.text) => {
+            (cell, _) if !starts_like_number(cell.text) && !is_single_column => {
                 let advice = "leave the cell empty if there is no value";
                 return Err(cell.diagnostic(format!("expected a number, found {}; {advice}", quoted(cell.text))));
             }
@@ -160,7 +139,10 @@ fn read_table<'a>(mut records: Records<'a>, keys: &Keys, warnings: &mut Vec<Diag
         Ok(())
     })?;
     warnings.extend([missing, summaries].into_iter().filter_map(Repeated::into_warning));
-    Ok(samples)
+    if records.separator.is_none() {
+        warnings.extend(two_columns_warning(&samples.cells, records.has_header));
+    }
+    Ok(Samples { skipped: records.skipped(), ..samples })
 }
 
 impl<'a> Samples<'a> {
@@ -214,14 +196,9 @@ fn parse_values(samples: Samples<'_>, keys: &Keys, warnings: &mut Vec<Diagnostic
     let values: Vec<Nanos> = samples.cells.iter().map(parse).collect::<Result<_, _>>()?;
     let range =
         DurationRange::of(values.clone()).ok_or_else(|| Diagnostic::new(0..0, "the file has no samples; write at least one"))?;
-    let reading = Reading { rows: values.len(), columns: samples.columns, content: DataContent::Samples { direction, range } };
+    let content = DataContent::Samples { direction, range };
+    let reading = Reading { rows: values.len(), columns: samples.columns, skipped: samples.skipped, content };
     Ok((values, reading))
-}
-
-/// Finds an empty line in the text between two rows. One that stands beside a comment is only layout.
-fn empty_line(gap: &str) -> Option<usize> {
-    let (first, last) = (gap.find('\n')?, gap.rfind('\n')?);
-    (first < last && !gap[first..].contains('#')).then_some(first + 1)
 }
 
 /// Warns if every row has a comma that could also separate two columns: no header shows a single column, or the numbers before

@@ -36,6 +36,7 @@ pub struct ValueContext<'a> {
     /// Whether the scenario describes past runs: a recording, or the copy in a result, a sweep or a certificate. Text that is
     /// refused as misleading then keeps the meaning with which it ran.
     pub(crate) is_stored: bool,
+    pub(super) comment_rules: super::stored::CommentRules,
     /// Collects the warnings about values and included files.
     pub(crate) warnings: &'a RefCell<Vec<String>>,
     /// Collects what was understood of the data files.

@@ -12,12 +12,21 @@ use super::short_keys::chosen_protocol;
 use super::spanned_value::{SpannedValue, ValueContext};
 use super::tree::{Content, Entry, Position, SyntaxNode};
 use super::{Files, with_empty_context};
+use quorate_check::decode::{Text, decode_windows_1252};
 use quorate_engine::time::format_duration;
 use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Protocol, ProtocolRef, Registry};
 
 /// The last version in which the defaults depended on the schema, and the bugs were options.
 const LAST_OLD_VERSION: [u64; 3] = [0, 1, 7];
+
+/// The last version that guessed Windows-1252, and in which a `#` within a row started a comment.
+pub const LAST_GUESSING_VERSION: [u64; 3] = [0, 1, 11];
+
+/// The values of `strict` with which a table is read if the scenario states none: the first that gives no error.
+pub(super) type CommentRules = &'static [Option<bool>];
+
+pub(super) const CURRENT_COMMENT_RULES: CommentRules = &[None];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Old {
@@ -102,6 +111,26 @@ pub(super) fn migrate(root: &mut SyntaxNode, registry: &Registry, files: &Files)
         }
         root.get_mut("network").into_iter().for_each(keep_round_trips_whole);
     }
+}
+
+/// How the runs that the scenario describes have read the comments in their tables.
+pub(super) fn comment_rules(root: &SyntaxNode, files: &Files) -> CommentRules {
+    let recording = root.get("schedule").filter(|schedule| schedule.get("digest").is_some());
+    let version = match (&files.stored_by, recording.map(|schedule| schedule.get("version").map(|version| &version.content))) {
+        (Some(version), _) | (_, Some(Some(Content::Text(version)))) => version,
+        // The first recordings have no version.
+        (_, Some(_)) => "0",
+        // The resolved scenario in a report has none either. It names only long traces, and has their digests.
+        _ if files.is_stored => return &[None, Some(false)],
+        _ => return CURRENT_COMMENT_RULES,
+    };
+    if is_at_most(version, LAST_GUESSING_VERSION) { &[Some(false), None] } else { CURRENT_COMMENT_RULES }
+}
+
+/// The text of a data file as the stored runs have seen it. `text` is today's decoding of `bytes`.
+pub(super) fn as_it_was_decoded(text: Text, bytes: &[u8], files: &Files) -> Text {
+    let has_guessed = files.stored_by.as_ref().is_some_and(|version| is_at_most(version, LAST_GUESSING_VERSION));
+    if has_guessed && text.first_error.is_some() { decode_windows_1252(bytes) } else { text }
 }
 
 /// Compares a version of quorate, such as `0.1.7` or `0.2.0-rc1`, with a release.

@@ -1,10 +1,16 @@
 //! Parses `network.topology`: a plain name, or a table `{ NAME = { options } }`.
 
+mod declared;
 mod dot;
 mod edge_list;
 mod file;
 mod gml;
+mod graph;
+mod graphml;
+mod names;
 
+use super::INCLUDED_BYTES_MAX;
+use super::cells::source::FORM_KEYS;
 use super::error::ParseResult;
 use super::schema::TOPOLOGY;
 use super::schema::types::GROUP_LINKS;
@@ -26,8 +32,10 @@ pub(crate) fn parse_topology(value: &SpannedValue<'_>, node_count: u32) -> Parse
     };
     let options = TopologyOptions { name, value: options };
     if let (Some(file), None) = (options.get("file"), options.get("edges")) {
-        let (file, first) = (file.included()?, options.integer_or("first", 0.., 0)?);
-        return file.parse(|text, warnings| file::parse_topology_file(text, first, node_count, warnings));
+        let first = options.integer_or("first", 0.., 0)?;
+        return file.read_sheet(&options.value, INCLUDED_BYTES_MAX, |sheet, warnings| {
+            file::parse_topology_file(sheet, first, node_count, warnings)
+        });
     }
     let topology = parse_options(&options)?;
     topology.validate(node_count).map_err(|invalid| find_invalid_option(value, &invalid).problem(invalid.to_string()))?;
@@ -84,8 +92,8 @@ fn parse_density(options: &TopologyOptions<'_>) -> ParseResult<EdgeDensity> {
 /// Parses an edge list that is written in the scenario.
 fn parse_edges(options: &TopologyOptions<'_>) -> ParseResult<Vec<(u32, u32)>> {
     match (options.get("edges"), options.get("file")) {
-        (Some(edges), None) => match options.get("first") {
-            Some(first) => Err(first.problem("applies to \"file\" only; remove it, and number the nodes from 0")),
+        (Some(edges), None) => match ["first"].into_iter().chain(FORM_KEYS).find_map(|key| options.get(key)) {
+            Some(key) => Err(key.problem("applies to \"file\" only; remove it, and number the nodes from 0")),
             None => parse_inline_edges(&edges),
         },
         _ => Err(options.value.problem("needs either edges = [[0, 1], [1, 2]] or file = \"edges.csv\"")),

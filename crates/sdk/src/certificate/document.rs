@@ -108,8 +108,8 @@ pub(crate) fn read<T: DeserializeOwned>(path: &Path, kind: &str, source: &str) -
     if bytes.len() > DOCUMENT_BYTES_MAX {
         return Err(invalid(format!("the file is larger than {} MiB, the limit for a {kind}", DOCUMENT_BYTES_MAX >> 20)));
     }
-    let bytes = quorate_check::decode::decode(&bytes);
     let other_file = |reason: &dyn fmt::Display| invalid(format!("this is not a {kind} ({reason}); {source} writes one"));
+    let bytes = quorate_check::decode::decode(&bytes).into_valid().map_err(|reason| other_file(&reason))?;
     let mut json = serde_json::Deserializer::from_slice(&bytes);
     let format = json.deserialize_map(FormatField(kind)).and_then(|format| json.end().map(|()| format));
     match format.map_err(|error| other_file(&error))? {

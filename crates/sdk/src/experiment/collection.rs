@@ -10,6 +10,7 @@ use quorate_engine::collections::ChunkSet;
 use quorate_lab_core::table::parse::is_table;
 use quorate_scenario::text::experiment::Design;
 use std::path::{Component, Path, PathBuf};
+use walkdir::{DirEntry, WalkDir};
 
 /// Bounds the search, also in a cycle of links.
 const DEPTH_MAX: usize = 12;
@@ -35,8 +36,7 @@ pub(super) fn find_base(collection: &Path, argument: &Path, file: &Path) -> Resu
     if let Some(base) = places.iter().find_map(base_at) {
         return Ok(Some(base));
     }
-    let mut entries = Vec::new();
-    collect_entries(collection, DEPTH_MAX, false, &mut entries);
+    let entries = entries_below(collection, false);
     let roots = [Path::new(""), if argument.is_dir() { argument } else { file.parent().unwrap_or(argument) }];
     let owner_of = |entry: &PathBuf| owner(entry.strip_prefix(collection).ok()?, roots);
     let mut found =
@@ -77,8 +77,7 @@ pub(super) fn removed_scenarios(collection: &Path, folder: &Path, bases: &[(&Pat
     let mut known = ChunkSet::from_iter(bases.iter().map(|(_, base)| stem(base)));
     let mut removals = Vec::new();
     for root in &roots {
-        let mut entries = Vec::new();
-        collect_entries(root, DEPTH_MAX, StoredResult::is_at(root), &mut entries);
+        let entries = entries_below(root, StoredResult::is_at(root));
         let scenarios = ChunkSet::from_iter(scenario_files(root).unwrap_or_default());
         for entry in entries.iter().filter(|entry| entry.is_dir() || scenarios.contains(*entry)) {
             let below = entry.strip_prefix(root).expect("the entry lies below its root");
@@ -121,18 +120,25 @@ fn endings(argument: &Path, file: &Path) -> impl Iterator<Item = PathBuf> {
     is_downwards.then_some(whole).into_iter().chain(below.or(file.file_name().map(Path::new)).map(Path::to_path_buf))
 }
 
-/// Adds the folders of results, and the files that may be scenarios, in the order of their names. No file below a result is a scenario.
-fn collect_entries(folder: &Path, depth: usize, is_in_result: bool, entries: &mut Vec<PathBuf>) {
-    let children = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    for path in ChunkSet::from_iter(children.map(|child| child.path())) {
-        if path.is_dir() && StoredResult::is_at(&path) || path.is_file() && !is_in_result && stem(&path) != path {
-            entries.push(path.clone());
-        }
-        // The result of `a.toml` may hold that of `a/b.toml`.
-        if path.is_dir() && depth > 0 && !FOLDERS_OF_TOOLS.iter().any(|name| path.ends_with(name)) {
-            collect_entries(&path, depth - 1, is_in_result || StoredResult::is_at(&path), entries);
+/// The folders of results, and the files that may be scenarios, in the order of their names. No file below a result is a scenario.
+fn entries_below(root: &Path, is_root_a_result: bool) -> Vec<PathBuf> {
+    let is_of_tool =
+        |entry: &DirEntry| FOLDERS_OF_TOOLS.iter().any(|name| entry.path().parent().is_some_and(|folder| folder.ends_with(name)));
+    let walk = WalkDir::new(root).follow_links(true).min_depth(1).max_depth(DEPTH_MAX + 1).sort_by_file_name();
+    // The outermost result that the walk is in. The result of `a.toml` may hold that of `a/b.toml`.
+    let mut result = is_root_a_result.then(|| root.to_path_buf());
+    let mut entries = Vec::new();
+    for path in walk.into_iter().filter_entry(|entry| entry.depth() == 1 || !is_of_tool(entry)).flatten().map(DirEntry::into_path)
+    {
+        result.take_if(|result| !path.starts_with(result));
+        if path.is_dir() && StoredResult::is_at(&path) {
+            result.get_or_insert_with(|| path.clone());
+            entries.push(path);
+        } else if path.is_file() && result.is_none() && stem(&path) != path {
+            entries.push(path);
         }
     }
+    entries
 }
 
 /// The scenario below one of the `roots` whose path is the longest ending of the entry's.

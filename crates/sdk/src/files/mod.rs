@@ -10,14 +10,15 @@ pub(crate) mod result_folder;
 pub(crate) mod sources;
 pub(crate) mod target;
 mod temporary;
+mod walk;
 mod write;
 
 pub(crate) use reservation::protect_input;
 pub(crate) use temporary::{probe_folder, remove_leftovers, write_atomically};
+pub(crate) use walk::files_below;
 pub(crate) use write::{Overwrite, copy_permissions, write_embedded_file, write_file, write_new_file};
 
 use crate::terminal::{CliError, PathText};
-use quorate_engine::collections::CompactSort;
 use quorate_scenario::text::{Source, belongs_to_other_tool};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
@@ -49,32 +50,6 @@ pub(crate) fn create_folder(folder: &Path) -> Result<(), CliError> {
     fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))
 }
 
-/// Returns `path` if it is a file, or otherwise all files under it that satisfy `is_wanted`, sorted. Skips hidden files and
-/// folders tagged as caches, such as cargo's `target` (<https://bford.info/cachedir/>).
-pub(crate) fn files_below(path: &Path, is_wanted: impl Fn(&Path) -> bool) -> io::Result<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(vec![path.to_path_buf()]);
-    }
-    let (mut files, mut folders) = (Vec::new(), vec![path.to_path_buf()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder)? {
-            let entry = entry?;
-            let path = entry.path();
-            if entry.file_name().to_string_lossy().starts_with('.') {
-                continue;
-            }
-            // Symbolic links to folders are not followed, because they may form cycles.
-            if entry.file_type()?.is_dir() {
-                folders.extend(Some(path).filter(|folder| !folder.join("CACHEDIR.TAG").exists()));
-            } else if is_wanted(&path) {
-                files.push(path);
-            }
-        }
-    }
-    files.compact_sort();
-    Ok(files)
-}
-
 /// The file for the diagram of a shrunk scenario. There is none if the scenario goes to a pipe or a device.
 pub(crate) fn diagram_beside(scenario: &Path) -> Option<PathBuf> {
     matches!(Target::of(scenario), Ok(Target::Stored(_))).then(|| scenario.with_extension("svg"))
@@ -93,9 +68,7 @@ pub(crate) fn check_extension(flag: &str, file: &Path) -> Result<(), CliError> {
 pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
     let files = files_below(path, |file| {
         let name = file.to_string_lossy().into_owned();
-        let is_dependency = file.strip_prefix(path).is_ok_and(|inner| inner.iter().any(|part| part == "node_modules"));
-        let may_be_ours =
-            (name.ends_with(".toml") || name.ends_with(".json")) && !name.ends_with(".schema.json") && !is_dependency;
+        let may_be_ours = (name.ends_with(".toml") || name.ends_with(".json")) && !name.ends_with(".schema.json");
         let is_foreign = |bytes: Vec<u8>| belongs_to_other_tool(&Source { name, bytes: &bytes });
         // A sweep keeps a copy of its scenario.
         let is_of_result = match file.file_name().and_then(|name| name.to_str()) {

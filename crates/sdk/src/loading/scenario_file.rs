@@ -48,8 +48,9 @@ impl SourceTexts {
             bytes if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes, INCLUDED_BYTES_MAX),
             bytes => Ok(bytes),
         };
-        let bytes = bytes.map_err(|reason| CliError::Input(format!("cannot read {}: {reason}", self.name)))?;
-        Ok(SourceTexts { bytes: quorate_check::decode::decode(&bytes), ..self })
+        let text = bytes.and_then(|bytes| quorate_check::decode::decode(&bytes).into_valid());
+        let bytes = text.map_err(|reason| CliError::Input(format!("cannot read {}: {reason}", self.name)))?;
+        Ok(SourceTexts { bytes, ..self })
     }
 
     /// Wraps a text that this program generated.

@@ -5,6 +5,8 @@ use crate::built_in::library;
 use crate::flags::RunFlags;
 use crate::loading::{ScenarioInput, scenario_file};
 use crate::terminal::SourceTexts;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use quorate_engine::outcome::Digest;
@@ -63,17 +65,7 @@ fn self_contained_source(scenario: ScenarioInput<'_>) -> Option<SourceTexts> {
 fn compress_for_url(bytes: &[u8]) -> String {
     let mut encoder = DeflateEncoder::new(Vec::new(), Compression::best());
     let compressed = encoder.write_all(bytes).and_then(|()| encoder.finish());
-    base64url(&compressed.expect("writing to a vector cannot fail"))
-}
-
-/// Encodes without padding.
-fn base64url(bytes: &[u8]) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    let encode_group = |group: &[u8]| {
-        let bits = group.iter().zip([16, 8, 0]).fold(0, |bits, (byte, shift)| bits | usize::from(*byte) << shift);
-        [18, 12, 6, 0].into_iter().take(group.len() + 1).map(move |shift| char::from(ALPHABET[bits >> shift & 63]))
-    };
-    bytes.chunks(3).flat_map(encode_group).collect()
+    URL_SAFE_NO_PAD.encode(compressed.expect("writing to a vector cannot fail"))
 }
 
 /// Percent-encodes a value, but keeps `/` and `=`, so that `set=network.loss=0.1` stays readable.

@@ -10,6 +10,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Component, Path, PathBuf, absolute};
+use walkdir::WalkDir;
 
 use crate::Launch;
 use crate::storage::DiskSettings;
@@ -263,16 +264,12 @@ impl Layout {
 
     /// The files on the disk, in the order of their paths.
     pub(super) fn files(&self) -> io::Result<ChunkSet<PathBuf>> {
-        let (mut files, mut folders) = (ChunkSet::new(), vec![self.folder.clone()]);
-        while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(folder)? {
-                let entry = entry?;
-                match entry.file_type()? {
-                    _ if !self.is_on_disk(&entry.path()) => {}
-                    kind if kind.is_dir() => folders.push(entry.path()),
-                    kind => files.extend(kind.is_file().then(|| entry.path())),
-                }
-            }
+        let mut files = ChunkSet::new();
+        for entry in
+            WalkDir::new(&self.folder).into_iter().filter_entry(|entry| entry.depth() == 0 || self.is_on_disk(entry.path()))
+        {
+            let entry = entry?;
+            files.extend(entry.file_type().is_file().then(|| entry.into_path()));
         }
         Ok(files)
     }

@@ -4,7 +4,8 @@
 use crate::table::{Prices, TRAFFIC_CLASSES, Tier};
 use quorate_scenario::suggest::did_you_mean;
 use quorate_scenario::text::cells::numbers::{self, NumberFormat, words};
-use quorate_scenario::text::cells::{self, Cell, Diagnostic, Shape};
+use quorate_scenario::text::cells::records::Records;
+use quorate_scenario::text::cells::{self, Cell, Diagnostic, Sheet};
 use quorate_scenario::text::error::{Errors, ParseResult, Problem};
 use quorate_scenario::text::files::format_warning;
 use quorate_scenario::text::regions::normalize_region_name;
@@ -70,10 +71,18 @@ fn class_index(name: &str) -> Option<usize> {
 /// The traffic class, the volume and the price.
 type Row<'a> = [Cell<'a>; 3];
 
+/// Whether the first row has all columns, and the second is a tier.
+fn starts_with_tiers(records: &mut Records<'_>) -> bool {
+    let [first, second, ..] = records.first_rows() else { return false };
+    let is_tier = |row: &[Cell<'_>]| row.iter().rev().nth(2).is_some_and(|class| class_index(class.text).is_some());
+    first.iter().filter(|cell| !cell.text.is_empty()).count() >= 3 && is_tier(cells::trimmed(second))
+}
+
 fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Header, Vec<Row<'a>>, NumberFormat), Diagnostic> {
     let (mut header, mut index_columns) = (None, 0);
     let mut rows: Vec<Row<'a>> = Vec::new();
-    let separator = cells::for_each_row(text.into(), Shape::Grid, warnings, |row| {
+    let records = Sheet::from(text).records(&format!("write rows such as {EXAMPLE_ROW}"), warnings, &starts_with_tiers)?;
+    records.for_each_row(warnings, |row| {
         let row = cells::trimmed(row);
         let named = &row[cells::unnamed_columns(row)..];
         let has_only_names = || named.len() >= 3 && !named.iter().any(|cell| numbers::starts_with_digit(cell.text));
@@ -101,7 +110,7 @@ fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Heade
         Some([_, from, price @ ..]) if !price.is_empty() => Header::parse(from, &cells::joined(text, price), warnings)?,
         _ => Header::DEFAULT,
     };
-    let format = NumberFormat::detect(rows.iter().flat_map(|row| &row[1..]), separator, warnings)?;
+    let format = NumberFormat::detect(rows.iter().flat_map(|row| &row[1..]), records.separator, warnings)?;
     Ok((header, rows, format))
 }
 

@@ -1,7 +1,7 @@
 //! Finds out how a table writes its times, and parses the keys that turn them into times of the run.
 
 use super::columns::{Column, DAY, Measure};
-use super::dates::{DateOrder, leading_numbers, parse_compact_date, parse_date, parse_day_and_time};
+use super::dates::{DateOrder, ORDERS, day_part, needs_order, parse_compact_date, parse_date, parse_day, parse_midnight};
 use super::numbers::{expand_exponent, header_words, parse_scaled};
 use super::records::{Records, cell_at};
 use super::{Cell, Diagnostic};
@@ -9,6 +9,8 @@ use crate::text::error::ParseResult;
 use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::Content;
 use crate::units::quoted;
+use jiff::civil::Date;
+use quorate_engine::collections::HashSet;
 use quorate_engine::time::{Nanos, SECOND};
 
 /// Spreadsheets count days from 1899-12-30, which is this long before 1970.
@@ -35,9 +37,8 @@ pub(crate) struct Clock {
 
 impl ClockKeys {
     pub(in crate::text) fn parse(value: &SpannedValue<'_>) -> ParseResult<ClockKeys> {
-        let orders = [("day-first", DateOrder::DayFirst), ("month-first", DateOrder::MonthFirst)];
         Ok(ClockKeys {
-            order: value.optional("date-order", |order| order.choice(&orders))?,
+            order: value.optional("date-order", |order| order.choice(&ORDERS))?,
             origin: value.optional("origin", parse_origin)?,
             speed_ppm: value.optional("speed", parse_speed)?.filter(|speed_ppm| *speed_ppm != 1_000_000),
         })
@@ -52,7 +53,7 @@ impl ClockKeys {
     ) -> Result<Clock, Diagnostic> {
         let times: Vec<&Column> =
             columns.iter().flatten().filter(|column| matches!(column.role.measure, Measure::Instant(_))).collect();
-        let order = self.order.map_or_else(|| self.detect_order(records, &times), Ok)?;
+        let order = self.order.map_or_else(|| self.detect_order(records, &times, warnings), Ok)?;
         let mut clock = Clock { order, unit: None, has_serial_dates: false };
         let values = times.iter().flat_map(|column| records.first_values(column.index));
         let (Some(column), Some(first)) = (times.first(), values.clone().next()) else { return Ok(clock) };
@@ -75,29 +76,59 @@ impl ClockKeys {
         Ok(clock)
     }
 
-    /// Any number above 12 shows the order. If all rows have the same day, only an origin makes the order matter.
-    fn detect_order(&self, records: &Records<'_>, times: &[&Column]) -> Result<DateOrder, Diagnostic> {
-        let days = || times.iter().map(|column| column.split_time.map_or(column.index, |[day, _]| day));
-        let mut first_values = days().flat_map(|index| records.first_values(index));
-        let Some((first, first_numbers)) = first_values.find_map(|cell| Some((cell, leading_numbers(cell.text)?))) else {
-            return Ok(DateOrder::DayFirst);
-        };
-        let (mut order, mut does_order_matter) = (None, self.origin.is_some());
+    /// Finds the order in which every day of the file exists. Several may fit, if they give the same distances between the days.
+    fn detect_order(
+        &self,
+        records: &Records<'_>,
+        times: &[&Column],
+        warnings: &mut Vec<Diagnostic>,
+    ) -> Result<DateOrder, Diagnostic> {
+        let columns = || times.iter().map(|column| column.split_time.map_or(column.index, |[day, _]| day));
+        let mut first_values = columns().flat_map(|index| records.first_values(index));
+        let Some(first) = first_values.find(|cell| needs_order(day_part(cell.text))) else { return Ok(DateOrder::Day) };
+        let (mut days, mut seen) = (vec![day_part(first.text)], HashSet::default());
         records.for_each(&mut Vec::new(), |row| {
-            for numbers in days().filter_map(|index| leading_numbers(cell_at(row, index).text)) {
-                does_order_matter |= numbers != first_numbers;
-                order = order.or(match numbers {
-                    [13..=31, _] => Some(DateOrder::DayFirst),
-                    [_, 13..=31] => Some(DateOrder::MonthFirst),
-                    _ => None,
-                });
-            }
+            let found = columns().map(|index| day_part(cell_at(row, index).text));
+            days.extend(found.filter(|day| seen.insert(*day)));
             Ok(())
         })?;
-        order.or((!does_order_matter).then_some(DateOrder::DayFirst)).ok_or_else(|| {
-            let advice = "add date-order = \"day-first\" or \"month-first\"";
-            first.diagnostic(format!("{} is ambiguous, because the day or the month may be first; {advice}", quoted(first.text)))
-        })
+        // The reader of the rows reports a day that exists in no order.
+        days.retain(|day| ORDERS.iter().any(|(_, order)| parse_day(day, *order).is_some()));
+        let readings = Vec::from_iter(ORDERS.into_iter().filter_map(|(word, order)| DayReading::of(&days, word, order)));
+        let Some((reading, others)) = readings.split_first() else { return Ok(DateOrder::Day) };
+        // Points nearly always follow a day, so the year may be first only if that brings the days closer together.
+        let is_plausible = |other: &DayReading| !days[0].contains('.') || other.span() < reading.span();
+        let differs =
+            |other: &DayReading| other.distances != reading.distances || self.origin.is_some() && other.first != reading.first;
+        let rivals = Vec::from_iter(others.iter().filter(|other| is_plausible(other) && differs(other)));
+        if !rivals.is_empty() {
+            let describe = |reading: &DayReading| format!("date-order = \"{}\" for {}", reading.word, reading.first);
+            let advice = Vec::from_iter([reading].into_iter().chain(rivals).map(describe)).join(", or ");
+            warnings.push(first.diagnostic(format!("{} is ambiguous; add {advice}", quoted(first.text))).into_ambiguity());
+        }
+        Ok(reading.order)
+    }
+}
+
+/// The distinct days of a file, in one order.
+struct DayReading {
+    word: &'static str,
+    order: DateOrder,
+    first: Date,
+    /// The hours from the first day to each.
+    distances: Vec<i64>,
+}
+
+impl DayReading {
+    /// `None` if a day does not exist in this order.
+    fn of(days: &[&str], word: &'static str, order: DateOrder) -> Option<DayReading> {
+        let first = parse_day(days.first()?, order)?;
+        let distances = days.iter().map(|day| Some(parse_day(day, order)?.duration_since(first).as_hours()));
+        Some(DayReading { word, order, first, distances: distances.collect::<Option<_>>()? })
+    }
+
+    fn span(&self) -> Option<i64> {
+        Some(self.distances.iter().max()? - self.distances.iter().min()?)
     }
 }
 
@@ -146,10 +177,11 @@ fn parse_speed(value: &SpannedValue<'_>) -> ParseResult<u64> {
 
 fn parse_origin(value: &SpannedValue<'_>) -> ParseResult<Nanos> {
     let (Content::Text(text) | Content::Date(text)) = &value.node.content else { return value.duration() };
-    let order = DateOrder::DayFirst;
-    let date = parse_date(text, order).or_else(|| parse_compact_date(text)).or_else(|| parse_day_and_time(text, "00:00", order));
+    let order = DateOrder::Day;
+    let date = parse_date(text, order).or_else(|| parse_compact_date(text)).or_else(|| parse_midnight(text, order));
+    let day = day_part(text);
     match date {
-        _ if leading_numbers(text).is_some() => Err(value.problem("write the year first, as in 2023-11-16 18:15:46")),
+        _ if needs_order(day) && !day.contains('.') => Err(value.problem("write the year first, as in 2023-11-16 18:15:46")),
         Some(date) => Ok(date),
         None => value.duration(),
     }

@@ -2,7 +2,8 @@
 
 use super::dates::{is_date, is_day, is_time_of_day};
 use super::numbers::{header_words, is_missing, starts_like_number, starts_with_digit, time_unit};
-use super::records::Records;
+use super::records::{Records, cell_at};
+use super::values::is_value;
 use super::{Cell, ColumnChoice, Diagnostic};
 use crate::text::error::ParseResult;
 use crate::text::spanned_value::SpannedValue;
@@ -151,6 +152,20 @@ pub(crate) fn used_columns(columns: &[Option<Column>]) -> Vec<(&'static str, usi
     columns.iter().flatten().flat_map(|column| indices(column).into_iter().map(|index| (column.role.key, index))).collect()
 }
 
+/// Whether the first record has what each column needs.
+fn has_first_values(columns: &[Option<Column>], records: &Records<'_>) -> bool {
+    let Some(row) = records.first_record() else { return false };
+    columns.iter().flatten().enumerate().all(|(position, column)| {
+        let text = cell_at(row, column.index).text;
+        match column.role.measure {
+            Measure::Text => !text.is_empty(),
+            Measure::Instant(_) if column.split_time.is_none() && is_time_of_day(text) => false,
+            // The first role says when something happens. An end or a size may be missing.
+            _ => is_value(text) || position > 0 && column.index < row.len() && (is_missing(text) || text == "NaT"),
+        }
+    })
+}
+
 pub(crate) fn used_indices(columns: &[Option<Column>]) -> Vec<usize> {
     used_columns(columns).into_iter().map(|(_, index)| index).collect()
 }
@@ -216,6 +231,14 @@ impl Choices {
             || self.choices.iter().any(|(choice, _)| matches!(choice, Choice::Column(ColumnChoice::Name(_))))
             || !row.iter().any(|cell| starts_like_number(cell.text)) && self.roles.iter().enumerate().any(speaks_for_header)
             || may_guess && !self.has_numbers() && records.starts_with_names()
+    }
+
+    /// Whether these columns show that the table has been read with the right separator, and from the right row.
+    pub(crate) fn confirms(&self, columns: &[Option<Column>], records: &Records<'_>) -> bool {
+        let is_known = |(role, column): (usize, &Option<Column>)| {
+            column.is_some_and(|column| self.is_chosen(role) || column.role.is_named_by(records.header(column.index)))
+        };
+        has_first_values(columns, records) && (!records.needs_usual_names || columns.iter().enumerate().any(is_known))
     }
 
     /// The column that the scenario has chosen for the role, or else the one with a usual name that has no other role.

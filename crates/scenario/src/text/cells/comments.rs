@@ -1,103 +1,116 @@
-//! Removes `#` comments from the lines of a table. Spreadsheets also write cells that start with `#`: error values such as
-//! `#N/A`, and `########` for a number that does not fit its column. Those must not vanish as comments.
+//! Tells comments from rows. A `#` in a cell is text, so only a line that starts with one, and cannot be a row, is a comment.
+//! Spreadsheets also write cells that start with `#`: error values such as `#N/A`, and `########` for a number that does not fit
+//! its column. Those must not vanish.
 
-use super::{Cell, Diagnostic, Repeated};
+use super::grid::Profile;
+use super::values::{has_value, is_value};
+use super::{Cell, Diagnostic, SPACES, cell_in, filled, trimmed};
 use crate::units::quoted;
 
-const SEPARATORS: [char; 5] = [',', ';', '\t', '|', '"'];
-
-#[derive(Default)]
-pub(super) struct Comments {
-    /// Comments that may be cells.
-    doubtful: Repeated,
-    /// Whether a comment with text precedes the first row. Lines of `#` there are its frame.
-    has_title: bool,
-    /// Whether a `#` within a word belongs to that word.
-    spares_words: bool,
+/// What a line of a table is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Line {
+    Blank,
+    Comment,
+    /// A row that may have been commented out.
+    Ambiguous,
+    Row,
 }
 
-impl Comments {
-    pub(super) fn between_words() -> Comments {
-        Comments { spares_words: true, ..Comments::default() }
-    }
-
-    pub(super) fn start_in(&self, line: &str) -> Option<usize> {
-        comment_start(line, self.spares_words)
-    }
-
-    /// Returns the line without its comment. The line begins at byte `line_start` of the file.
-    pub(super) fn strip<'a>(&mut self, line: &'a str, line_start: usize, is_before_rows: bool) -> Result<&'a str, Diagnostic> {
-        let Some(start) = self.start_in(line) else { return Ok(line) };
-        let (content, comment) = line.split_at(start);
-        let (word, rest) =
-            comment.split_at(comment.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(comment.len()));
-        let diagnostic = |message: String| Diagnostic::new(line_start + start..line_start + start + word.len(), message);
-        if is_error_value(word, rest) {
-            return Err(diagnostic(format!("{word} {SPREADSHEET_ERROR}")));
-        }
-        let is_whole_line = content.trim().trim_start_matches('"').is_empty();
-        let is_hashes = word.len() > 1 && word.bytes().all(|byte| byte == b'#');
-        let has_only_numbers = || rest.chars().all(|c| c.is_ascii_digit() || c.is_whitespace() || "#.,;|\"".contains(c));
-        let starts_cell = !is_whole_line && content.trim_end_matches(' ').ends_with(SEPARATORS);
-        if is_hashes && has_only_numbers() {
-            let precedes_number = rest.starts_with(SEPARATORS) && rest.contains(|c: char| c.is_ascii_digit());
-            if starts_cell || precedes_number {
-                return Err(diagnostic(format!("{} is not a value; {WIDEN}", quoted(word))));
-            }
-            if is_whole_line && !(is_before_rows && self.has_title) {
-                self.doubtful.add(|| diagnostic(format!("{} is skipped as a comment; if it is a cell, {WIDEN}", quoted(word))));
-            }
-        } else if is_whole_line && is_before_rows {
-            *self = Comments { doubtful: Repeated::default(), has_title: true, spares_words: self.spares_words };
-        } else if starts_cell && word.len() > 1 && content.ends_with([',', ';', '"']) {
-            self.doubtful.add(|| diagnostic(format!("{} starts a comment, so this cell counts as empty", quoted(word))));
-        }
-        // A spreadsheet puts a comment into quotes if it contains a separator.
-        Ok(if content.matches('"').count() % 2 == 1 { &content[..content.len() - 1] } else { content })
-    }
-
-    pub(super) fn into_warning(self) -> Option<Diagnostic> {
-        self.doubtful.into_warning()
+/// Classifies a row whose `first` cell starts with `#`. `is_strict` is the scenario's key.
+pub(super) fn classify(first: &Cell<'_>, row: &[Cell<'_>], profile: &Profile<'_>, is_strict: Option<bool>) -> Line {
+    let is_alone = filled(row).count() == 1;
+    let content = &first.text[1..];
+    let line = match profile.separator {
+        _ if is_error_value(first.text) => return Line::Row,
+        Some(SPACES) if content.bytes().all(|byte| byte == b'#') => Line::Comment,
+        _ if is_overflow(first.text) && has_value(row) => return Line::Row,
+        _ if is_overflow(first.text) && is_alone && profile.value_columns().count() == 1 && profile.width == 1 => Line::Ambiguous,
+        _ if !may_be_row(first, row, profile) => Line::Comment,
+        _ if content.is_empty() || content.starts_with([' ', '\t', '#']) => match is_alone {
+            true => Line::Comment,
+            false => Line::Ambiguous,
+        },
+        _ if profile.has_name_like(content) => Line::Ambiguous,
+        _ => Line::Row,
+    };
+    match (is_strict, line) {
+        (Some(false), _) => Line::Comment,
+        (Some(true), Line::Ambiguous) => Line::Row,
+        _ => line,
     }
 }
 
-/// Where `#` is text, a cell still must not be what a spreadsheet writes in place of a value.
-pub(super) fn refuse_error_value(cell: &Cell<'_>) -> Result<(), Diagnostic> {
-    match cell.text.strip_prefix('#') {
-        Some(_) if is_error_value(cell.text, "") => Err(cell.diagnostic(format!("{} {SPREADSHEET_ERROR}", cell.text))),
-        Some(rest) if !rest.is_empty() && rest.bytes().all(|byte| byte == b'#') => {
-            Err(cell.diagnostic(format!("{} is not a value; {WIDEN}", quoted(cell.text))))
+/// Whether the row has the form of the others, if its `#` is text.
+fn may_be_row(first: &Cell<'_>, row: &[Cell<'_>], profile: &Profile<'_>) -> bool {
+    let mut cells = profile.value_columns().filter_map(|index| row.get(index));
+    match profile.value_columns().next() {
+        _ if profile.width == 0 => row.len() > 1,
+        None => row.len() == profile.width,
+        Some(_) if trimmed(row).len() > profile.width || cells.clone().any(|cell| cell == first) => false,
+        Some(_) => cells.any(|cell| is_value(cell.text)),
+    }
+}
+
+pub(super) fn ambiguous_line(first: &Cell<'_>) -> Diagnostic {
+    let other = match is_overflow(first.text) {
+        true => format!("a number that is too wide; add strict = false beside \"file\" if it is a comment, or else {WIDEN}"),
+        false => "a row; add strict = false beside \"file\" if it is a comment, or strict = true if it is a row".to_string(),
+    };
+    first.diagnostic(format!("this line is ambiguous: it may be a comment, or {other}")).into_ambiguity()
+}
+
+/// Removes a comment after the cells of a row, for `strict = false`. A `#` stays text if only then the row has all its cells.
+pub(super) fn cut_comment<'a>(text: &'a str, row: &mut Vec<Cell<'a>>, profile: &Profile<'_>) {
+    let content_of = |cell: &Cell<'a>| {
+        let is_quoted = text[..cell.span.start].ends_with('"');
+        let mut parts = cell.text.match_indices('#').map(|(offset, _)| &cell.text[..offset]);
+        parts.find(|before| before.is_empty() || !is_quoted && (before.ends_with([' ', '\t']) || before.parse::<f64>().is_ok()))
+    };
+    let Some((index, content)) = row.iter().enumerate().find_map(|(index, cell)| Some((index, content_of(cell)?.trim_end())))
+    else {
+        return;
+    };
+    let is_spaced = profile.separator == Some(SPACES);
+    let is_needed = !is_spaced && row.len() == profile.width && index + 1 < row.len() && !is_value(content);
+    if is_needed || is_error_value(row[index].text) || is_overflow(row[index].text) && !is_spaced {
+        return;
+    }
+    row.truncate(index);
+    row.extend((!is_spaced || !content.is_empty() || index == 0).then(|| cell_in(text, content)));
+}
+
+/// Fails if a spreadsheet has written the cell in place of a value.
+pub(crate) fn refuse_error_value(cell: &Cell<'_>) -> Result<(), Diagnostic> {
+    match cell.text {
+        text if is_error_value(text) => {
+            Err(cell.diagnostic(format!("{text} is a spreadsheet error; replace it with a value, or remove the row")))
         }
+        text if is_overflow(text) => Err(cell.diagnostic(format!("{} is not a value; {WIDEN}", quoted(text)))),
         _ => Ok(()),
     }
 }
 
-const SPREADSHEET_ERROR: &str = "is a spreadsheet error; replace it with a value, or remove the row";
-const WIDEN: &str = "widen its column in the spreadsheet, and export the file again";
-
-/// Finds the first `#` that is outside quotes, or at the start of a quoted cell.
-fn comment_start(line: &str, spares_words: bool) -> Option<usize> {
-    let (mut in_quotes, mut previous) = (false, b'\n');
-    line.bytes().position(|byte| {
-        let is_in_word = || !previous.is_ascii_whitespace() && !SEPARATORS.contains(&char::from(previous));
-        let is_start = byte == b'#' && (!in_quotes || previous == b'"') && !(spares_words && is_in_word());
-        in_quotes ^= byte == b'"';
-        previous = byte;
-        is_start
-    })
+/// Names the cause of an error about a cell with a `#`.
+pub(super) fn explain(text: &str, mut error: Diagnostic) -> Diagnostic {
+    let Some(cell) = text.get(error.span.clone()).map(|part| cell_in(text, part)) else { return error };
+    if cell.text.split_once('#').is_some_and(|(before, _)| is_value(before.trim_end())) {
+        error.message += "; a # in a cell is text, so move a comment to a line of its own, or add strict = false beside \"file\"";
+    }
+    refuse_error_value(&cell).err().unwrap_or(error)
 }
 
-/// Recognises the error values of spreadsheets, in any language: `#DIV/0!`, `#NAME?`, `#N/A`, `#N/D`, `#NV`. `rest` follows the word,
-/// and distinguishes a comment such as `#I/O times`.
-fn is_error_value(word: &str, rest: &str) -> bool {
-    if !(3..=40).contains(&word.len()) || word.contains(char::is_lowercase) {
-        return false;
-    }
-    let is_initials = word[1..].split_once('/').is_some_and(|(first, second)| {
-        [first, second].iter().all(|part| part.chars().count() == 1 && part.starts_with(char::is_alphabetic))
-    });
-    let is_whole_cell = rest.trim().is_empty() || rest.starts_with(SEPARATORS);
-    word.ends_with(['!', '?'])
-        || ["#N/A", "#NV"].contains(&word)
-        || is_whole_cell && (is_initials || ["#NA", "#GETTING_DATA"].contains(&word))
+const WIDEN: &str = "widen its column in the spreadsheet, and export the file again";
+
+fn is_overflow(text: &str) -> bool {
+    text.len() > 1 && text.bytes().all(|byte| byte == b'#')
+}
+
+/// Recognises the error values of spreadsheets, in any language: `#DIV/0!`, `#NAME?`, `#N/A`, `#N/D`, `#NV`.
+fn is_error_value(text: &str) -> bool {
+    let Some(word) = text.strip_prefix('#') else { return false };
+    let is_initials =
+        matches!(word.as_bytes(), [first, b'/', second] if first.is_ascii_uppercase() && second.is_ascii_uppercase());
+    let is_exclaimed = word.len() > 1 && word.ends_with(['!', '?']) && !word.contains(|c: char| c.is_lowercase() || c == ' ');
+    is_initials || is_exclaimed || ["NV", "NA", "GETTING_DATA"].contains(&word)
 }

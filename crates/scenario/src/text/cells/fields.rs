@@ -1,11 +1,11 @@
 //! Reads the times, durations and sizes in the columns of a table, one row at a time.
 
 use super::clock::{Clock, SERIAL_EPOCH, unit_of_clock};
-use super::columns::{Column, DAY, Measure};
-use super::dates::{is_day, is_time_of_day, parse_compact_date, parse_date, parse_day_and_time};
+use super::columns::{Column, Measure};
+use super::dates::{is_day, is_time_of_day, parse_compact_date, parse_date, parse_day_and_time, parse_midnight, parse_span};
 use super::numbers::{self, MarkExamples, NumberFormat, parse_scaled};
 use super::records::{Records, cell_at};
-use super::{Cell, Diagnostic};
+use super::{Cell, Diagnostic, refuse_error_value};
 use crate::units::quoted;
 use quorate_engine::time::{Nanos, SECOND};
 
@@ -58,7 +58,7 @@ impl<'a> Field<'a> {
             cell if cell.text.is_empty() => {
                 Err(cell.diagnostic(format!("the {} is missing; write it, or remove the row", self.column.role.key)))
             }
-            cell => Ok(cell),
+            cell => refuse_error_value(&cell).map(|()| cell),
         }
     }
 
@@ -66,7 +66,7 @@ impl<'a> Field<'a> {
     pub(crate) fn day(&self, row: &[Cell<'a>]) -> Option<Nanos> {
         let text = self.cell(row).text;
         let may_be_day = self.column.split_time.is_none() && !numbers::is_digits(text);
-        may_be_day.then(|| parse_day_and_time(text, "00:00", self.clock.order))?
+        may_be_day.then(|| parse_midnight(text, self.clock.order))?
     }
 
     /// Parses a date, or a number of some unit.
@@ -105,7 +105,7 @@ impl<'a> Field<'a> {
         let cell = self.require(row)?;
         match self.column.role.measure {
             Measure::Size(_) => self.parse_number(&cell, Some(1)),
-            _ => self.parse_number(&cell, None).or_else(|error| parse_compound_duration(cell.text).ok_or(error)),
+            _ => self.parse_number(&cell, None).or_else(|error| parse_span(cell.text).ok_or(error)),
         }
     }
 
@@ -135,26 +135,4 @@ impl<'a> Field<'a> {
         let normalized = || parse_scaled(&numbers::expand_exponent(&self.format.normalize(number))?, unit);
         plain.or_else(normalized).ok_or_else(invalid)
     }
-}
-
-/// Parses `1:30:00`, `1h 30m`, or `2 days 01:30:00` as pandas writes it. `1:30` may be hours or minutes, and is refused.
-fn parse_compound_duration(text: &str) -> Option<Nanos> {
-    let (mut rest, mut total) = (text, 0u64);
-    while !rest.is_empty() {
-        let (number, tail) =
-            rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && c != '.' && c != ':').unwrap_or(rest.len()));
-        let tail = tail.trim_start();
-        let (word, tail) = tail.split_at(tail.find(|c: char| !c.is_alphabetic()).unwrap_or(tail.len()));
-        let part = match (&number.split(':').collect::<Vec<_>>()[..], word) {
-            ([hours, minutes, seconds], "") => {
-                let parts = [(hours, DAY / 24), (minutes, 60 * SECOND), (seconds, SECOND)];
-                parts.into_iter().try_fold(0u64, |sum, (number, unit)| sum.checked_add(parse_scaled(number, unit)?))?
-            }
-            ([number], "m") if total > 0 || !tail.is_empty() => parse_scaled(number, 60 * SECOND)?,
-            ([number], _) => parse_scaled(number, Measure::Duration("").unit(word)?)?,
-            _ => return None,
-        };
-        (rest, total) = (tail.trim_start_matches([' ', ',']), total.checked_add(part)?);
-    }
-    Some(total)
 }

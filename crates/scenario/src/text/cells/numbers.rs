@@ -94,7 +94,7 @@ impl<'a> MarkExamples<'a> {
                 _ => return Err(problem),
             };
             if is_doubtful {
-                warnings.push(Diagnostic { is_ambiguity: true, ..problem });
+                warnings.push(problem.into_ambiguity());
             }
         }
         Ok(NumberFormat { thousands_mark })

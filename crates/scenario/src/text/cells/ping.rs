@@ -8,23 +8,38 @@ use std::net::IpAddr;
 /// What ends the number of a round trip. Spanish Windows cuts `<1ms` short.
 const MILLISECONDS: [&str; 6] = ["ms", "мс", "毫秒", "ミリ秒", "밀리초", "m "];
 const LOSS_WORDS: [&str; 3] = ["timed out", "timeout", "unreachable"];
+const UNDECODED: char = char::REPLACEMENT_CHARACTER;
 /// A sequence number that falls by more than this has wrapped around, or belongs to a new session.
 const REORDERING_MAX: u64 = 100;
 
 /// The round trips, as numbers of milliseconds. `None` for a text that `ping` has not written.
 pub(crate) fn read_round_trips<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Option<Vec<Cell<'a>>> {
-    let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.contains("DUP!")).collect();
-    let is_reply =
-        |line: &&str| (is_from_host(line) || line.contains("seq=") || line.contains(" from ")) && find_round_trip(line).is_some();
-    lines.iter().any(is_reply).then_some(())?;
+    is_output(text).then_some(())?;
+    let lines = Vec::from_iter(lines_of(text));
     let mut reader = Reader { text, ..Reader::default() };
     for (index, line) in lines.iter().enumerate() {
-        match find_round_trip(line) {
+        // A script may print a time for a lost packet too.
+        match find_round_trip(line).filter(|_| has_ttl(line) || !reports_loss(line)) {
             Some((time, is_bound)) => reader.add_reply(line, time, is_bound),
             None => reader.add_other(line, lines.get(index + 1).copied().unwrap_or_default()),
         }
     }
     Some(reader.finish(warnings))
+}
+
+/// Whether `ping` has written the text.
+pub(crate) fn is_output(text: &str) -> bool {
+    let has_source = |line: &str| is_from_host(line) || line.contains("seq=") || line.contains(" from ");
+    lines_of(text).any(|line| line.contains(['=', '<']) && has_source(line) && find_round_trip(line).is_some())
+}
+
+fn lines_of(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.contains("DUP!"))
+}
+
+fn reports_loss(line: &str) -> bool {
+    let lowercase = line.to_lowercase();
+    LOSS_WORDS.iter().any(|word| lowercase.contains(word))
 }
 
 /// The error for a text that has replies, but none with a round trip.
@@ -44,6 +59,8 @@ struct Reader<'a> {
     hosts: ChunkSet<IpAddr>,
     /// The first reply of a second host.
     other_host: Option<&'a str>,
+    /// Whether the clock has gone back since the last reply. The next one then has the time 0 in place of a negative one.
+    has_clock_jumped: bool,
     bounds: Repeated,
     skipped: Repeated,
 }
@@ -70,7 +87,12 @@ impl<'a> Reader<'a> {
                 time.diagnostic(format!("this round trip is only known to be below {0}ms, and counts as {0}ms", time.text))
             });
         }
-        self.times.push(time);
+        let is_zero = time.text.bytes().all(|byte| b"0.,".contains(&byte));
+        if std::mem::take(&mut self.has_clock_jumped) && is_zero {
+            self.skipped.add(|| time.diagnostic("the clock went back during this round trip, so it is skipped"));
+        } else {
+            self.times.push(time);
+        }
         if line.matches("seq=").count() > 1 {
             self.skipped
                 .add(|| cell_in(self.text, line).diagnostic("this line has parts of several replies, and only one is read"));
@@ -90,7 +112,9 @@ impl<'a> Reader<'a> {
     fn add_other(&mut self, line: &'a str, next_line: &str) {
         let lowercase = line.to_lowercase();
         let has_share = line.contains('%') || next_line.contains('%');
-        if has_ttl(line) {
+        if lowercase.contains("time of day goes back") {
+            self.has_clock_jumped = true;
+        } else if has_ttl(line) {
             self.skipped
                 .add(|| cell_in(self.text, line).diagnostic("this reply has no round trip that can be read, and is skipped"));
             self.session.answered.extend(sequence_number(line));
@@ -107,7 +131,7 @@ impl<'a> Reader<'a> {
         } else if lowercase.starts_with("ping ") && !lowercase.contains("statisti") || lowercase.starts_with("pinging ") {
             self.end_session(None);
             self.session.has_start = true;
-        } else if LOSS_WORDS.iter().any(|word| lowercase.contains(word)) {
+        } else if reports_loss(line) {
             self.session.timeout_count += 1;
         } else if self.session.reply_count > 0 && !line.trim().is_empty() {
             self.session.unknown.push((line, self.session.reply_count));
@@ -181,8 +205,11 @@ fn find_round_trip(line: &str) -> Option<(&str, bool)> {
         let value = &line[offset + 1..];
         let rest = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
         let name = if is_reply { line[..offset].trim_end() } else { &line[..offset] };
-        let has_unit = units.iter().any(|unit| rest.trim_start().starts_with(unit));
-        let is_time = name.ends_with(char::is_alphabetic) && rest.len() < value.len() && has_unit;
+        // In a code page, only ASCII can be read. The unit then differs from the next word by following the number at once.
+        let is_unreadable =
+            is_reply && rest.starts_with(|c: char| !c.is_ascii() && !c.is_whitespace()) && line.contains(UNDECODED);
+        let has_unit = is_unreadable || units.iter().any(|unit| rest.trim_start().starts_with(unit));
+        let is_time = name.ends_with(|c: char| c.is_alphabetic() || !c.is_ascii()) && rest.len() < value.len() && has_unit;
         is_time.then(|| (&value[..value.len() - rest.len()], sign == "<"))
     })
 }
@@ -206,7 +233,7 @@ fn lost_percent(line: &str) -> Option<f64> {
 }
 
 fn find_address(line: &str) -> Option<IpAddr> {
-    line.split([' ', '(', ')', '%']).find_map(parse_address)
+    line.split([' ', '(', ')', '%', UNDECODED]).find_map(parse_address)
 }
 
 /// The address may be followed by a colon.

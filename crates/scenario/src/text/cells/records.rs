@@ -1,54 +1,51 @@
 //! A table with one record in each row, below an optional header.
 
-use super::comments::Comments;
+use super::comments::{Line, ambiguous_line};
 use super::dates::is_date;
+use super::grid::{Lines, Profile, first_marked};
 use super::numbers::{is_missing, is_unit, starts_like_number, words};
-use super::{Cell, Diagnostic, SPACES, Shape, Sheet, first_records, logs, trimmed, visit_rows};
-use crate::plan::ColumnUsage;
+use super::{Cell, Diagnostic, Repeated, SPACES, Sheet, cell_in, logs, trimmed};
+use crate::plan::{ColumnUsage, Skipped};
+use std::cell::Cell as Counter;
 
 /// The choice of columns and units looks at this many rows.
 const FIRST_ROWS: usize = 20;
 
-pub(crate) struct Records<'a> {
+pub struct Records<'a> {
     sheet: Sheet<'a>,
     /// `None` for a web server's log.
-    shape: Option<Shape>,
+    profile: Option<Profile<'a>>,
+    /// The offset of the first row.
+    start: usize,
     /// Not empty. Includes the header.
     first_rows: Vec<Vec<Cell<'a>>>,
-    pub(crate) separator: Option<char>,
+    /// What stands above the first row.
+    skipped_above: Skipped,
+    /// The number of comments that the last pass has met below the first row.
+    comments_below: Counter<usize>,
+    pub separator: Option<char>,
+    /// Whether the reading fits only if the scenario or a usual name finds a column, and no guess.
+    pub(crate) needs_usual_names: bool,
     /// Only the reader of a kind of table can tell.
     pub(crate) has_header: bool,
-    /// Whether a `#` within a word, as in `user#7`, belongs to that word.
-    pub(crate) has_free_text: bool,
     /// Whether a row that equals the header is skipped, as where files were joined.
     pub(crate) skips_headers: bool,
 }
 
 impl<'a> Records<'a> {
-    /// `example` is a header for the message about an empty file.
-    pub(crate) fn of_table(sheet: Sheet<'a>, example: &str) -> Result<Records<'a>, Diagnostic> {
-        if is_json(sheet.text) {
-            let message = format!("this table cannot be JSON or JSON Lines; convert it to CSV with a header such as {example}");
-            return Err(Diagnostic::new(0..0, message));
-        }
-        // In a single column, spaces and commas belong to the value, as in `gap (ms)` and `0,5`.
-        let shape = match first_records(sheet, Shape::Grid, 2) {
-            Ok((rows, Some(SPACES))) if rows.iter().any(|row| row.len() == 1) => Shape::Column,
-            _ => Shape::Grid,
-        };
-        let (first_rows, separator) = first_records(sheet, shape, FIRST_ROWS)?;
-        if first_rows.is_empty() {
-            return Err(Diagnostic::new(0..0, format!("the file is empty; start with a header such as {example}")));
-        }
-        Ok(Records {
-            sheet,
-            shape: Some(shape),
-            first_rows,
-            separator,
-            has_header: false,
-            has_free_text: true,
-            skips_headers: true,
-        })
+    /// A row must begin at `start`.
+    pub(super) fn of_table(sheet: Sheet<'a>, profile: Profile<'a>, start: usize, skipped_above: Skipped) -> Records<'a> {
+        let separator = profile.separator;
+        let mut records = Records { profile: Some(profile), start, skipped_above, separator, ..Records::empty(sheet) };
+        let mut rows = Vec::new();
+        // The pass over all rows reports an error.
+        drop(records.visit_rows(FIRST_ROWS, &mut Vec::new(), &mut |row| {
+            rows.push(row.to_vec());
+            Ok(())
+        }));
+        assert!(!rows.is_empty(), "no row begins at byte {start}");
+        records.first_rows = rows;
+        records
     }
 
     /// `None` unless the text is the log of a web server.
@@ -57,20 +54,47 @@ impl<'a> Records<'a> {
             let header = logs::REQUEST_COLUMNS.map(|name| Cell { text: name, span: 0..0 });
             let requests = text.lines().filter_map(|line| logs::split_request(text, line));
             let first_rows = [header].into_iter().chain(requests).take(FIRST_ROWS).map(Vec::from).collect();
-            Records {
-                sheet: text.into(),
-                shape: None,
-                first_rows,
-                separator: None,
-                has_header: true,
-                has_free_text: true,
-                skips_headers: false,
-            }
+            let skipped_above = Skipped { title: None, comments: text.lines().filter(|line| line.starts_with('#')).count() };
+            Records { first_rows, skipped_above, has_header: true, ..Records::empty(text.into()) }
         })
     }
 
+    fn empty(sheet: Sheet<'a>) -> Records<'a> {
+        Records {
+            sheet,
+            profile: None,
+            start: 0,
+            first_rows: Vec::new(),
+            skipped_above: Skipped::default(),
+            comments_below: Counter::new(0),
+            separator: None,
+            needs_usual_names: false,
+            has_header: false,
+            skips_headers: true,
+        }
+    }
+
     pub(crate) fn is_log(&self) -> bool {
-        self.shape.is_none()
+        self.profile.is_none()
+    }
+
+    /// The whole text of the file.
+    pub(crate) fn text(&self) -> &'a str {
+        self.sheet.text
+    }
+
+    /// The lines that are skipped without a warning. Complete after a pass over all rows.
+    pub(crate) fn skipped(&self) -> Skipped {
+        Skipped { comments: self.skipped_above.comments + self.comments_below.get(), ..self.skipped_above.clone() }
+    }
+
+    /// The header, if there is one, and the first records.
+    pub fn first_rows(&self) -> &[Vec<Cell<'a>>] {
+        &self.first_rows
+    }
+
+    pub(crate) fn first_record(&self) -> Option<&[Cell<'a>]> {
+        self.first_rows.get(usize::from(self.has_header)).map(Vec::as_slice)
     }
 
     pub(crate) fn first_row(&self) -> &[Cell<'a>] {
@@ -127,35 +151,87 @@ impl<'a> Records<'a> {
         warnings: &mut Vec<Diagnostic>,
         mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
     ) -> Result<(), Diagnostic> {
-        let Some(shape) = self.shape else { return logs::for_each_request(self.sheet.text, warnings, visit) };
-        let (header, mut is_first, mut open_quote) = (self.first_row(), true, None);
-        let comments = if self.has_free_text { Comments::between_words() } else { Comments::default() };
-        let visit_record = |row: &[Cell<'a>]| {
+        if self.is_log() {
+            return logs::for_each_request(self.sheet.text, warnings, visit);
+        }
+        let (header, mut is_first) = (self.first_row(), true);
+        self.for_each_row(warnings, |row| {
             let repeats_header =
                 || self.skips_headers && row.iter().map(|cell| cell.text).eq(header.iter().map(|cell| cell.text));
             if self.has_header && (std::mem::take(&mut is_first) || repeats_header()) {
                 return Ok(());
             }
             let advice = "put a cell that contains the separator in quotes, and a # before a title";
-            let result = match trimmed(row).get(header.len()) {
-                Some(extra) => Err(extra.diagnostic(format!("the first row has only {} cells; {advice}", header.len()))),
-                None => visit(row),
+            // What stands beyond the last column is no cell, so there a `#` starts a comment.
+            let result = match trimmed(row).get(header.len()..).filter(|extra| first_marked(extra).is_none()) {
+                Some([extra, ..]) => Err(extra.diagnostic(format!("the first row has only {} cells; {advice}", header.len()))),
+                _ => visit(row),
             };
-            let opens_quote = row.last().filter(|cell| cell.text.starts_with('"') && !cell.text[1..].contains('"'));
-            let earlier_quote = std::mem::replace(&mut open_quote, opens_quote.cloned());
-            result.map_err(|error| match opens_quote.or(earlier_quote.as_ref()) {
-                Some(cell) => cell.diagnostic("this quoted cell continues on the next line; add strict = true beside \"file\""),
-                None if is_units(row) => {
-                    row[0].diagnostic("this row has only units; move them into the header, as in latency_ms")
-                }
-                None => error,
+            result.map_err(|error| match row.len() > 1 && is_units(row) {
+                true => row[0].diagnostic("this row has only units; move them into the header, as in latency_ms"),
+                false => error,
             })
-        };
-        visit_rows(self.sheet, shape, comments, usize::MAX, warnings, visit_record).map(drop)
+        })
+    }
+
+    /// Calls `visit` for each row, also for the header, and stops at the first error. Holds one row at a time.
+    ///
+    /// # Errors
+    /// Fails if `visit` does, or if a row cannot be split.
+    pub fn for_each_row(
+        &self,
+        warnings: &mut Vec<Diagnostic>,
+        mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
+    ) -> Result<(), Diagnostic> {
+        self.visit_rows(usize::MAX, warnings, &mut visit)
+    }
+
+    fn visit_rows(
+        &self,
+        count_max: usize,
+        warnings: &mut Vec<Diagnostic>,
+        visit: &mut dyn FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
+    ) -> Result<(), Diagnostic> {
+        let mut lines = Lines::new(self.sheet, self.profile.as_ref().expect("a log has no rows of cells"), self.start);
+        // The first row is one even if it looks like a comment.
+        if lines.next()? != Some(Line::Row) {
+            self.uncomment(&mut lines.row);
+        }
+        visit(&lines.row)?;
+        let width = lines.row.len();
+        let (mut row_count, mut comment_count, mut ambiguous) = (1, 0, Repeated::default());
+        while row_count < count_max
+            && let Some(line) = lines.next()?
+        {
+            match line {
+                Line::Blank => {}
+                Line::Comment if self.sheet.is_strict != Some(true) || first_marked(&lines.row).is_none() => comment_count += 1,
+                Line::Ambiguous => ambiguous.add(|| ambiguous_line(first_marked(&lines.row).expect("the line has a #"))),
+                Line::Row | Line::Comment => {
+                    if width > 1 {
+                        lines.split_otherwise(width);
+                    }
+                    visit(&lines.row)?;
+                    row_count += 1;
+                }
+            }
+        }
+        self.comments_below.set(comment_count);
+        warnings.extend(ambiguous.into_warning());
+        Ok(())
+    }
+
+    /// Removes the `#` before a header, unless it is the name of a column.
+    fn uncomment(&self, header: &mut Vec<Cell<'a>>) {
+        match header[0].text.trim_start_matches('#').trim_start() {
+            "" if self.separator == Some(SPACES) && header.len() > 1 => drop(header.remove(0)),
+            "" => {}
+            name => header[0] = cell_in(self.sheet.text, name),
+        }
     }
 }
 
-fn is_units(row: &[Cell<'_>]) -> bool {
+pub(super) fn is_units(row: &[Cell<'_>]) -> bool {
     let is_unit = |cell: &Cell<'_>| is_unit(cell.text.trim_matches(['(', ')', '[', ']']));
     row.iter().any(is_unit) && row.iter().all(|cell| is_unit(cell) || is_missing(cell.text))
 }

@@ -192,6 +192,7 @@ mod tests {
             data_files: &Default::default(),
             bodies: &[],
             is_stored: false,
+            comment_rules: crate::text::stored::CURRENT_COMMENT_RULES,
         };
         parse_partition(
             &SpannedValue::root(&document, context),

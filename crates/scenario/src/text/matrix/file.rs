@@ -2,11 +2,12 @@
 //! scenario's `figures` key states the kind and unit of the values. An empty cell or `-` marks a missing value.
 
 use super::pairs::PairLayout;
-use crate::plan::{ColumnUsage, Region};
+use crate::plan::{ColumnUsage, Region, Skipped};
 use crate::text::cells::latencies::{header_unit, names_round_trips};
 use crate::text::cells::numbers::{self, NumberFormat, time_unit, words};
-use crate::text::cells::records::is_json;
-use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Shape, Sheet, trimmed};
+use crate::text::cells::records::{Records, is_json};
+use crate::text::cells::values::{is_number, is_value};
+use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Sheet, filled, refuse_error_value, trimmed};
 use crate::text::regions::{REGIONS_MAX, is_region_per_node, normalize_region_name};
 use crate::units::quoted;
 use quorate_engine::time::Nanos;
@@ -28,6 +29,7 @@ pub(super) struct Measurements {
     pub(super) row_count: usize,
     /// `None` unless the file has a row for each pair.
     pub(super) pair_columns: Option<ColumnUsage>,
+    pub(super) skipped: Skipped,
     /// A warning if a pair has several rows.
     pub(super) repeats: Option<Diagnostic>,
 }
@@ -46,9 +48,16 @@ pub(super) fn parse_measurements(
         let message = "a matrix cannot be JSON; convert it to CSV with a row for each pair, and the header from,to,rtt_ms";
         return Err(Diagnostic::new(0..0, message));
     }
-    let mut measurements = match (PairLayout::detect(sheet), column) {
-        (Some(pairs), _) => pairs.read(sheet, figures, column, warnings)?,
-        (None, None) => read_square(sheet, figures, regions.len(), warnings).map_err(|error| suggest_pairs(sheet, error))?,
+    let has_latencies = |records: &mut Records<'_>| match PairLayout::detect(records) {
+        Some(pairs) => pairs.has_latencies(records, column),
+        None => column.is_none() && starts_square(records, figures),
+    };
+    let records = sheet.records("start with a header such as rtt ms, eu, us", warnings, &has_latencies)?;
+    let mut measurements = match (PairLayout::detect(&records), column) {
+        (Some(pairs), _) => pairs.read(records, figures, column, warnings)?,
+        (None, None) => {
+            read_square(&records, figures, regions.len(), warnings).map_err(|error| suggest_pairs(&records, error))?
+        }
         (None, Some(_)) => {
             let message =
                 "\"column\" needs a file with a row for each pair; remove the key, or start with a header such as from,to,rtt_ms";
@@ -73,44 +82,62 @@ pub(super) fn parse_measurements(
     Ok(measurements)
 }
 
+/// Whether the second row has latencies after at most one label, and the first row is as wide.
+fn starts_square(records: &Records<'_>, figures: Option<ValueFormat>) -> bool {
+    let (first, second) = (records.first_row(), records.sample());
+    let is_latency = |cell: &Cell<'_>| is_number(cell.text) || numbers::is_missing(cell.text);
+    let first_latency = second.iter().rposition(|cell| !is_latency(cell)).map_or(0, |label| label + 1);
+    let has_latencies = first_latency < second.len() && first_latency <= cells::unnamed_columns(second) + 1;
+    if first.iter().all(is_latency) {
+        return figures.is_some() && has_latencies && (second.len() > 1 || records.first_rows().len() == 1);
+    }
+    // R writes no corner, and spaces split `rtt ms`.
+    let width_min = trimmed(second).len() - first_latency.min(1);
+    let width_max = second.len() + usize::from(first_latency > 0 && records.separator == Some(SPACES));
+    let is_as_wide = (width_min..=width_max).contains(&trimmed(first).len()) || first.len() == second.len();
+    let is_title =
+        filled(first).count() == 1 && second.len() > 2 || first.iter().any(|cell| is_value(cell.text) && !is_latency(cell));
+    has_latencies && second.len() > 1 && is_as_wide && !is_title
+}
+
 /// Rows of three cells that begin with two addresses are rather pairs than a square.
-fn suggest_pairs(sheet: Sheet<'_>, mut error: Diagnostic) -> Diagnostic {
+fn suggest_pairs(records: &Records<'_>, mut error: Diagnostic) -> Diagnostic {
     let is_place = |cell: &Cell<'_>| !numbers::is_missing(cell.text) && cell.text.matches(['.', ':']).count() > 1;
     let is_pair = |row: &Row<'_>| row.len() == 3 && row[..2].iter().all(is_place);
-    if cells::first_records(sheet, Shape::Grid, 2).is_ok_and(|(rows, _)| !rows.is_empty() && rows.iter().all(is_pair)) {
+    if records.first_rows().iter().take(2).all(is_pair) {
         error.message += "; if each row is a pair of places, add the header from, to, rtt_ms";
     }
     error
 }
 
 fn read_square(
-    sheet: Sheet<'_>,
+    records: &Records<'_>,
     figures: Option<ValueFormat>,
     region_count: usize,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let (rows, separator) = read_rows(sheet, warnings)?;
-    let Some((first_row, other_rows)) = rows.split_first() else {
-        return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
-    };
+    let rows = read_rows(records, warnings)?;
+    let (first_row, other_rows) = rows.split_first().expect("a table has a row");
     let header = trimmed(first_row);
     let (format, table) = match figures {
         None => (parse_corner(&header[0])?, Table::with_row_labels(&header[1..], other_rows)?),
         Some(format) => (format, Table::detect(&rows, format, region_count)?),
     };
-    let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
+    let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), records.separator, warnings)?;
     let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers).map(Vec::from_iter)).collect();
     let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
-    Ok(Measurements { regions: table.labels, row_count: one_way.len(), one_way, format, pair_columns: None, repeats: None })
+    let (regions, skipped) = (table.labels, records.skipped());
+    Ok(Measurements { regions, row_count: one_way.len(), one_way, format, pair_columns: None, skipped, repeats: None })
 }
 
-fn read_rows<'a>(sheet: Sheet<'a>, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
+fn read_rows<'a>(records: &Records<'a>, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Row<'a>>, Diagnostic> {
     let mut rows: Vec<Row<'a>> = Vec::new();
-    let separator = cells::for_each_row(sheet, Shape::Grid, warnings, |row| {
+    records.for_each_row(warnings, |row| {
         // Labels add a row and a column.
         if rows.len() > REGIONS_MAX || trimmed(row).len() > REGIONS_MAX + 1 {
             return Err(row[0].diagnostic(format!("too many regions; keep at most {REGIONS_MAX} rows and columns of values")));
         }
+        row.iter().try_for_each(refuse_error_value)?;
         rows.push(row[..row.len().min(REGIONS_MAX + 1)].to_vec());
         Ok(())
     })?;
@@ -120,13 +147,13 @@ fn read_rows<'a>(sheet: Sheet<'a>, warnings: &mut Vec<Diagnostic>) -> Result<(Ve
         rows.iter_mut().for_each(|row| drop(row.drain(..margin)));
     }
     // If spaces separate the cells, they also split `rtt ms`.
-    if let Some(header) = rows.first_mut().filter(|header| separator == Some(SPACES) && header.len() > 2) {
-        let corner = cells::joined(sheet.text, &header[..2]);
+    if let Some(header) = rows.first_mut().filter(|header| records.separator == Some(SPACES) && header.len() > 2) {
+        let corner = cells::joined(records.text(), &header[..2]);
         if ValueFormat::parse(header[0].text).is_err() && ValueFormat::parse(corner.text).is_ok() {
             header.splice(..2, [corner]);
         }
     }
-    Ok((rows, separator))
+    Ok(rows)
 }
 
 fn parse_corner(corner: &Cell<'_>) -> Result<ValueFormat, Diagnostic> {

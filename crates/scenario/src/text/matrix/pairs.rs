@@ -2,9 +2,10 @@
 
 use super::file::{Measurements, ValueFormat, is_name};
 use crate::text::cells::latencies::{find_latencies, has_word};
-use crate::text::cells::numbers::{NumberFormat, is_digits};
-use crate::text::cells::records::{Records, summary_warning};
-use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, Shape, Sheet};
+use crate::text::cells::numbers::{NumberFormat, is_digits, is_missing};
+use crate::text::cells::records::{Records, cell_at, summary_warning};
+use crate::text::cells::values::is_number;
+use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, refuse_error_value};
 use crate::text::regions::{REGIONS_MAX, normalize_region_name};
 use crate::units::quoted;
 use quorate_engine::collections::{ChunkMap, CompactSort};
@@ -22,8 +23,8 @@ pub(super) struct PairLayout {
 
 impl PairLayout {
     /// `None` unless the header names senders and receivers, or the rows begin with two names. No row of a square does that.
-    pub(super) fn detect(sheet: Sheet<'_>) -> Option<PairLayout> {
-        let (rows, _) = cells::first_records(sheet, Shape::Grid, 3).ok()?;
+    pub(super) fn detect(records: &Records<'_>) -> Option<PairLayout> {
+        let rows = &records.first_rows()[..records.first_rows().len().min(3)];
         let (first_row, last_row) = (rows.first()?, rows.last()?);
         let position = |wanted: &[&str]| first_row.iter().position(|cell| has_word(cell.text, wanted));
         let named = position(&SENDER_WORDS).zip(position(&RECEIVER_WORDS)).filter(|(from, to)| from != to);
@@ -39,16 +40,22 @@ impl PairLayout {
         (is_pairs && rows.len() > usize::from(has_header)).then_some(PairLayout { has_header, from, to: from + 1 })
     }
 
+    /// Whether the first pair has a latency.
+    pub(super) fn has_latencies(&self, records: &mut Records<'_>, column: Option<&ColumnChoice>) -> bool {
+        records.has_header = self.has_header;
+        let found = find_latencies(records, column, &[self.from, self.to]).ok().zip(records.first_record());
+        found.map(|(index, row)| cell_at(row, index).text).is_some_and(|text| is_number(text) || is_missing(text))
+    }
+
     /// `figures` and `column` are the scenario's keys.
     pub(super) fn read(
         &self,
-        sheet: Sheet<'_>,
+        mut records: Records<'_>,
         figures: Option<ValueFormat>,
         column: Option<&ColumnChoice>,
         warnings: &mut Vec<Diagnostic>,
     ) -> Result<Measurements, Diagnostic> {
-        let mut records = Records::of_table(sheet, "from,to,rtt_ms")?;
-        (records.has_header, records.has_free_text) = (self.has_header, false);
+        records.has_header = self.has_header;
         let column = find_latencies(&records, column, &[self.from, self.to])?;
         let format = self.format(&records.first_row()[column], figures)?;
         let mut labels: Vec<String> = Vec::new();
@@ -97,6 +104,7 @@ impl PairLayout {
             format,
             row_count: values.values().map(Vec::len).sum(),
             pair_columns: Some(records.usage(&[("from", self.from), ("to", self.to), ("latency", column)])),
+            skipped: records.skipped(),
             repeats: repeats.into_warning(),
         })
     }
@@ -115,6 +123,7 @@ impl PairLayout {
 }
 
 fn label_index(labels: &mut Vec<String>, cell: &Cell<'_>) -> Result<usize, Diagnostic> {
+    refuse_error_value(cell)?;
     let label = normalize_region_name(cell.text);
     match labels.iter().position(|known| *known == label) {
         Some(index) => Ok(index),

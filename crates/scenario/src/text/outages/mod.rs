@@ -27,7 +27,7 @@ pub(super) fn parse_outages<'a>(value: &SpannedValue<'a>, context: FaultContext<
     let node_keys = NodeKeys::parse(value, context.cluster)?;
     let source = if value.is_table() { value.require("file")? } else { value.clone() };
     let entries = source.read_file_or_rows(value, INCLUDED_BYTES_MAX, |sheet, warnings| {
-        let Rows { mut outages, labels, columns, count } = rows::read_rows(sheet, &choices, &clock_keys, warnings)?;
+        let Rows { mut outages, labels, columns, skipped, count } = rows::read_rows(sheet, &choices, &clock_keys, warnings)?;
         let assignment = node_keys.assign(&labels, context.cluster, warnings)?;
         outages.retain(|outage| !assignment.nodes[outage.label].is_empty());
         let span = to_run_time(&mut outages, &clock_keys)?;
@@ -44,7 +44,7 @@ pub(super) fn parse_outages<'a>(value: &SpannedValue<'a>, context: FaultContext<
         let entries: Vec<FaultEntry> =
             outages.iter().map(|outage| to_entry(outage, &assignment.nodes[outage.label], context.duration)).collect();
         let content = DataContent::Outages { span, replayed: entries.len(), nodes, names: assignment.names };
-        Ok((entries, Reading { rows: count, columns, content }))
+        Ok((entries, Reading { rows: count, columns, skipped, content }))
     })?;
     let with_source = |entry| ParsedFault {
         entry,

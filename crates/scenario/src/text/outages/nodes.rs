@@ -1,5 +1,6 @@
 //! Finds the nodes that the labels in a table of outages stand for.
 
+use crate::text::cells::values::stem;
 use crate::text::cells::{Cell, Diagnostic};
 use crate::text::error::ParseResult;
 use crate::text::nodes::{Cluster, parse_node_set};
@@ -126,7 +127,7 @@ fn nodes_named(label: &str, cluster: &Cluster<'_>) -> Option<NodeSet> {
 /// Sorts `db2` before `db10`, so that the order of the rows does not matter. Fails if the nodes are too few.
 fn sorted_names<'a>(labels: &[Cell<'a>], cluster: &Cluster<'_>) -> Result<Vec<&'a str>, Diagnostic> {
     let mut names: Vec<&str> = labels.iter().map(|label| label.text).collect();
-    names.compact_sort_by_key(|name| (name.trim_end_matches(|c: char| c.is_ascii_digit()), name.len(), *name));
+    names.compact_sort_by_key(|name| (stem(name), name.len(), *name));
     let Some(extra) = labels.get(cluster.count as usize) else { return Ok(names) };
     let (count, chosen) = (labels.len(), example(&names[..cluster.count as usize]));
     let advice = format!("write nodes = {count} at the top level, or choose some with {chosen} beside \"file\"");

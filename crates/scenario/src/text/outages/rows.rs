@@ -1,7 +1,7 @@
 //! Reads a table of outages. Each row is an outage with its start and its end or duration, or a change of a node's state.
 
 use super::nodes::parse_word;
-use crate::plan::ColumnUsage;
+use crate::plan::{ColumnUsage, Skipped};
 use crate::text::cells::clock::ClockKeys;
 use crate::text::cells::columns::{Choices, Column, Measure, Role, missing_column, used_columns};
 use crate::text::cells::fields::{Field, read_fields};
@@ -68,6 +68,7 @@ pub(super) struct Rows<'a> {
     /// The first cell with each name of a node. Empty if every row has the same nodes.
     pub(super) labels: Vec<Cell<'a>>,
     pub(super) columns: ColumnUsage,
+    pub(super) skipped: Skipped,
     pub(super) count: usize,
 }
 
@@ -108,7 +109,8 @@ impl OutageChoices {
         }
     }
 
-    fn find_columns(&self, records: &Records<'_>) -> Result<[Option<Column>; 5], Diagnostic> {
+    fn find_columns(&self, records: &mut Records<'_>) -> Result<[Option<Column>; 5], Diagnostic> {
+        records.has_header = self.columns.has_header(records, true) || records.starts_with_names();
         let mut columns = [None; 5];
         for (role, column) in columns.iter_mut().enumerate() {
             *column = self.columns.find(role, records, true)?;
@@ -154,9 +156,11 @@ pub(super) fn read_rows<'a>(
     clock_keys: &ClockKeys,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Rows<'a>, Diagnostic> {
-    let mut records = Records::of_table(sheet, "node,start,end")?;
-    records.has_header = choices.columns.has_header(&records, true) || records.starts_with_names();
-    let columns = choices.find_columns(&records)?;
+    let fits = |records: &mut Records<'a>| {
+        choices.find_columns(records).is_ok_and(|columns| choices.columns.confirms(&columns, records))
+    };
+    let mut records = sheet.records("start with a header such as node,start,end", warnings, &fits)?;
+    let columns = choices.find_columns(&mut records)?;
     let clock = clock_keys.detect(&records, &columns, true, warnings)?;
     let mut reader = read_fields(&records, &columns, clock, warnings, |reader: &mut Reader<'a>, fields, row| {
         reader.add_row(choices, fields, row)
@@ -171,7 +175,7 @@ pub(super) fn read_rows<'a>(
         let message = "no start has a time of day, so all outages start at midnight; write one such as 18:15 beside each date";
         warnings.push(records.first_row()[start.index].diagnostic(message));
     }
-    Ok(Rows { outages, labels, columns: records.usage(&used_columns(&columns)), count })
+    Ok(Rows { outages, labels, columns: records.usage(&used_columns(&columns)), skipped: records.skipped(), count })
 }
 
 #[derive(Default)]

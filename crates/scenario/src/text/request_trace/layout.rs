@@ -106,20 +106,33 @@ impl TraceChoices {
     pub(super) fn layout<'a>(&self, sheet: Sheet<'a>, warnings: &mut Vec<Diagnostic>) -> Result<Layout<'a>, Diagnostic> {
         // Numbers count the words of a log, as in any table.
         let log = Records::of_access_log(sheet.text).filter(|_| !self.columns.has_numbers());
-        let mut records = log.map_or_else(|| Records::of_table(sheet, "time,operation,key"), Ok)?;
+        let fits = |records: &mut Records<'a>| {
+            self.columns_of(records).is_ok_and(|(columns, _)| self.columns.confirms(&columns, records))
+        };
+        let mut records =
+            log.map_or_else(|| sheet.records("start with a header such as time,operation,key", warnings, &fits), Ok)?;
+        let (columns, may_guess) = self.columns_of(&mut records)?;
+        // Any text is a key, also that of the header.
+        records.skips_headers = columns.iter().flatten().any(|column| column.role.key != ROLES[KEY].key);
+        warnings.extend(self.ignored_columns(&records, &columns));
+        Ok(Layout { records, columns, may_guess })
+    }
+
+    /// Finds the columns that the clients need. Also returns whether guesses were allowed.
+    fn columns_of(&self, records: &mut Records<'_>) -> Result<(Columns, bool), Diagnostic> {
         let (mut may_guess, has_pace) = (self.may_guess, |columns: &Columns| columns[TIME].or(columns[GAP]).is_some());
-        let mut columns = self.find_columns(&mut records, may_guess)?;
+        let mut columns = self.find_columns(records, may_guess)?;
         // A guess cannot spoil a trace that would be refused.
         if self.is_timed && !has_pace(&columns) && !self.states_guess {
             may_guess = true;
-            columns = self.find_columns(&mut records, may_guess)?;
+            columns = self.find_columns(records, may_guess)?;
         }
         if self.is_timed && !has_pace(&columns) {
-            return Err(missing_times(&records));
+            return Err(missing_times(records));
         }
-        self.columns.check(&columns, &records)?;
+        self.columns.check(&columns, records)?;
         if !self.words.is_empty() && columns[OPERATION].is_none() {
-            return Err(missing_column(&ROLES[OPERATION], &records));
+            return Err(missing_column(&ROLES[OPERATION], records));
         }
         if !self.is_timed && columns.iter().flatten().all(|column| column.role.key == ROLES[SIZE].key) {
             let advice = "choose their columns, or, to replay the times, remove \"rate\", \"every\" or \"think\"";
@@ -127,10 +140,7 @@ impl TraceChoices {
                 records.first_row()[0].diagnostic(format!("the trace has no operations, keys or service times; {advice}"))
             );
         }
-        // Any text is a key, also that of the header.
-        records.skips_headers = columns.iter().flatten().any(|column| column.role.key != ROLES[KEY].key);
-        warnings.extend(self.ignored_columns(&records, &columns));
-        Ok(Layout { records, columns, may_guess })
+        Ok((columns, may_guess))
     }
 
     fn find_columns(&self, records: &mut Records<'_>, may_guess: bool) -> Result<Columns, Diagnostic> {

@@ -118,9 +118,9 @@ pub(super) fn parse_trace<'a>(value: &SpannedValue<'a>, is_timed: bool) -> Parse
     let (choices, spread) = (TraceChoices::parse(value, is_timed)?, value.optional("spread", SpannedValue::boolean)?);
     let source = if value.is_table() { value.require("file")? } else { value.clone() };
     let (trace, key_names) = source.read_file_or_rows(value, TRACE_BYTES_MAX, |sheet, warnings| {
-        let Rows { trace, has_gaps, key_names, columns } = read_rows(sheet, &choices, &clock_keys, warnings)?;
+        let Rows { trace, has_gaps, key_names, columns, skipped } = read_rows(sheet, &choices, &clock_keys, warnings)?;
         let trace = RequestTrace { speed_ppm, ..arrange(trace, has_gaps, clock_keys.origin, spread, warnings)? };
-        let reading = Reading { rows: trace.row_count as usize, columns, content: summarize(&trace) };
+        let reading = Reading { rows: trace.row_count as usize, columns, skipped, content: summarize(&trace) };
         Ok(((trace, key_names), reading))
     })?;
     let file_name = source.included_up_to(TRACE_BYTES_MAX).ok().map(|file| file.name());

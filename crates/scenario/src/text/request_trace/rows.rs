@@ -2,7 +2,7 @@
 
 use super::keys::{KeyName, KeyNames};
 use super::layout::{GAP, Layout, TraceChoices};
-use crate::plan::ColumnUsage;
+use crate::plan::{ColumnUsage, Skipped};
 use crate::text::cells::clock::ClockKeys;
 use crate::text::cells::columns::used_columns;
 use crate::text::cells::fields::{Field, read_fields};
@@ -20,6 +20,7 @@ pub(super) struct Rows<'a> {
     /// What the keys stand for, unless they are all numbers.
     pub(super) key_names: Vec<KeyName<'a>>,
     pub(super) columns: ColumnUsage,
+    pub(super) skipped: Skipped,
 }
 
 pub(super) fn read_rows<'a>(
@@ -43,7 +44,8 @@ pub(super) fn read_rows<'a>(
     trace.keys.shrink_to_fit();
     trace.sizes.shrink_to_fit();
     trace.service_times.shrink_to_fit();
-    Ok(Rows { trace, has_gaps: columns[GAP].is_some(), key_names, columns: records.usage(&used_columns(&columns)) })
+    let usage = records.usage(&used_columns(&columns));
+    Ok(Rows { trace, has_gaps: columns[GAP].is_some(), key_names, columns: usage, skipped: records.skipped() })
 }
 
 #[derive(Default)]

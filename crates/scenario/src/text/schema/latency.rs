@@ -48,6 +48,7 @@ const EMPIRICAL: &[Key] = &[
     key("column", types::COLUMN, "Column of the samples in a table. Default: the only one that is named like a latency, or has a unit of time."),
     key("unit", types::TEXT, "Unit of plain numbers in the file, such as \"ms\". Default: by the header."),
     ROUND_TRIP.key,
+    super::outages::SEPARATOR,
     super::outages::STRICT,
 ];
 pub(crate) const ROUND_TRIP: Declared<Option<bool>> =

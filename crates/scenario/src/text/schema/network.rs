@@ -110,6 +110,7 @@ const MATRIX: &[Key] = &[
     key("column", types::COLUMN, "Column of the latencies in a file with a row for each pair. Default: the only one that is named like a latency."),
     key("repeats", types::REPEATS,
         "What several rows for one pair give: their median, or samples to draw from. Default: the median, with a warning."),
+    super::outages::SEPARATOR,
     super::outages::STRICT,
     key("figures", types::MATRIX_FIGURES,
         "Kind and unit of the values in the file. Without labels, the rows are the regions or, without [regions], the nodes."),

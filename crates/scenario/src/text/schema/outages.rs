@@ -16,13 +16,17 @@ pub(super) const OUTAGES: &[Key] = &[
     key("time-unit", types::TEXT, "Unit of the starts and ends, such as \"ms\" or \"d\". Default: by the header, or by the first time."),
     key("duration-unit", types::TEXT, "Unit of the durations, such as \"min\". Default: by the header."),
     DATE_ORDER,
+    SEPARATOR,
     STRICT,
     key("origin", types::TRACE_ORIGIN, "Recorded time at which the run starts. Default: zero, or the first start if that is a date."),
     key("speed", types::NUMBER, "Factor by which the outages pass faster than recorded. Default: as recorded."),
 ];
 
 pub(super) const DATE_ORDER: Key =
-    key("date-order", types::DATE_ORDER, "Meaning of a date such as 01/02/2024. Default: by any day above 12 in the file.");
+    key("date-order", types::DATE_ORDER, "Meaning of a date such as 01/02/24. Default: the only one in which all days of the file exist.");
+
+pub(super) const SEPARATOR: Key =
+    key("separator", types::SEPARATOR, "What separates the cells of a row. Default: whatever gives the columns that the scenario needs.");
 
 pub(super) const STRICT: Key = key("strict", types::FLAG,
-    "Whether the file follows RFC 4180, where # is text and a quoted cell may have line breaks. Default: only if it cannot be read with # as a comment.");
+    "Whether a line that starts with # is a row. If false, a comment may also follow the cells of a row. Default: only if it has the form of the other rows.");

@@ -65,8 +65,10 @@ const SCALE_FREE: &[Key] = &[key("edges", types::INTEGER, "Number of links that 
 const EDGE_LIST: &[Key] = &[
     key("edges", types::LINKS, "The links, each as a pair of nodes."),
     key("file", types::PATH,
-        "File with the links: one per line, as 0 1 or 0,1, or a graph in DOT or GML.").with_shape(ValueShape::File),
+        "File with the links: one per line, as 0 1 or 0,1, or a graph in GraphML, GML or DOT.").with_shape(ValueShape::File),
     key("first", types::INTEGER, "Number at which the file starts counting nodes. Default: 0."),
+    super::outages::SEPARATOR,
+    super::outages::STRICT,
 ];
 
 const CONNECTED: Key =

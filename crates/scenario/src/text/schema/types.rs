@@ -187,7 +187,8 @@ types! {
     MATRIX_FIGURES = word!("rtt ms");
     LOSS_UNIT = words!["message", "packet"];
     REPEATS = words!["median", "samples"];
-    DATE_ORDER = words!["day-first", "month-first"];
+    DATE_ORDER = words!["day-first", "month-first", "year-first"];
+    SEPARATOR = words![",", ";", "|", "tab", "space"];
     OUTAGE_EXTENT = words!["region", "everything"];
     DEPARTURE = words!["leave", "crash", "pause"];
     BASIS = words!["published", "common-claim", "formula", "simulation"];

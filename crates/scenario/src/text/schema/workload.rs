@@ -2,7 +2,7 @@
 
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, ValueShape, key, outages::{DATE_ORDER, STRICT}, section::Section, types};
+use super::{Key, ValueShape, key, outages::{DATE_ORDER, SEPARATOR, STRICT}, section::Section, types};
 use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
 use crate::text::settings::parse_value_size;
 use quorate_engine::setup::Settings;
@@ -185,6 +185,7 @@ const TRACE: &[Key] = &[
         "Column with the service time at the host or service that receives the request. Default: by the header."),
     GUESS.key,
     DATE_ORDER,
+    SEPARATOR,
     STRICT,
     key("time-unit", types::TEXT, "Unit of the times or gaps, such as \"ms\", \"100ns\", or \"d\" for a spreadsheet's dates. Default: by the header, or by the first time."),
     key("size-unit", types::TEXT, "Unit of the sizes, such as \"KiB\" or \"512B\". Default: by the header, or bytes."),

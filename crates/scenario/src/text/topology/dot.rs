@@ -1,11 +1,11 @@
 //! Extracts the edges from a graph in Graphviz's DOT format, ignoring attributes, ports and directions. We have our own parser
 //! because existing ones, such as the parser that `petgraph` uses, are under the GPL.
 
-use super::edge_list::Edge;
+use super::graph::{Edge, Graph};
+use super::names::Names;
 use crate::text::cells::numbers::parse_duration_in;
-use crate::text::cells::{Diagnostic, Repeated};
+use crate::text::cells::{Cell, Diagnostic, Repeated};
 use crate::units::quoted;
-use quorate_engine::collections::HashMap;
 use std::ops::Range;
 
 /// Maximum nesting of subgraphs.
@@ -20,38 +20,15 @@ pub(super) fn is_dot(text: &str) -> bool {
     first_token.is_ok_and(|token| ["strict", "graph", "digraph"].iter().any(|word| token.is_keyword(word))) && text.contains('{')
 }
 
-/// Returns the edges in file order, with nodes numbered by [`assign_node_numbers`].
-pub(super) fn parse_edges(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Edge>, Diagnostic> {
+/// Returns the edges in file order.
+pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Graph, Diagnostic> {
     let mut parser = DotParser::new(text)?;
     parser.parse_graph()?;
     warnings.extend(parser.skipped_values.into_warning());
-    let numbers = assign_node_numbers(&parser.names)?;
-    let number = |index: u32| numbers[index as usize];
-    Ok(parser.edges.into_iter().map(|edge| Edge { ends: (number(edge.ends.0), number(edge.ends.1)), ..edge }).collect())
-}
-
-/// Returns a number for each name. If all names have the form `3`, or all have the form `n3`, the digits give the number.
-/// Otherwise nodes are numbered from 0 in order of first appearance. Mixing plain numbers with names is an error.
-fn assign_node_numbers(names: &[Token<'_>]) -> Result<Vec<u32>, Diagnostic> {
-    let numbers_with_prefix =
-        |prefix: &str| -> Option<Vec<u32>> { names.iter().map(|name| parse_number(name.text.strip_prefix(prefix)?)).collect() };
-    if let Some(numbers) = numbers_with_prefix("").or_else(|| numbers_with_prefix("n")) {
-        return Ok(numbers);
-    }
-    let is_number = |name: &&Token<'_>| parse_number(name.text).is_some();
-    match (names.iter().find(is_number), names.iter().find(|name| !is_number(name))) {
-        (Some(numbered), Some(named)) => Err(named.error(format!(
-            "node {} has a name, but node {} has a number; use either numbers or names for all nodes",
-            quoted(named.text),
-            numbered.text
-        ))),
-        _ => Ok((0..names.len() as u32).collect()),
-    }
-}
-
-/// Parses a node name as a number. Accepts only digits, unlike `str::parse`, which allows a leading `+`.
-fn parse_number(name: &str) -> Option<u32> {
-    name.bytes().all(|byte| byte.is_ascii_digit()).then(|| name.parse().ok()).flatten()
+    let mut graph = Graph { edges: parser.edges, ..Graph::default() };
+    parser.names.refuse_strays()?;
+    parser.names.number(&mut graph);
+    Ok(graph)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -94,10 +71,7 @@ struct DotParser<'a> {
     next_token: Token<'a>,
     /// Byte offset at which the previous token ends.
     previous_end: usize,
-    /// The names of the nodes, in the order in which they first occur.
-    names: Vec<Token<'a>>,
-    /// Index of each name in `names`.
-    index_by_name: HashMap<&'a str, u32>,
+    names: Names<'a>,
     /// The edges so far. Their ends are indices into `names`.
     edges: Vec<Edge>,
     depth: usize,
@@ -111,8 +85,7 @@ impl<'a> DotParser<'a> {
             text,
             next_token: read_token(text, 0)?,
             previous_end: 0,
-            names: Vec::new(),
-            index_by_name: HashMap::default(),
+            names: Names::default(),
             edges: Vec::new(),
             depth: 0,
             skipped_values: Repeated::default(),
@@ -236,12 +209,7 @@ impl<'a> DotParser<'a> {
         while self.skip_symbol(":")? {
             self.parse_name("a port")?;
         }
-        let names = &mut self.names;
-        let index = *self.index_by_name.entry(name.text).or_insert_with(|| {
-            names.push(name);
-            names.len() as u32 - 1
-        });
-        Ok(vec![index])
+        Ok(vec![self.names.add(&Cell { text: name.text, span: name.span })])
     }
 
     fn skip_attributes(&mut self) -> Result<(), Diagnostic> {
@@ -253,7 +221,7 @@ impl<'a> DotParser<'a> {
                 let token = self.advance()?;
                 let is_link_key = self.next_token.is_symbol("=") && LINK_KEYS.iter().any(|key| token.text.contains(key));
                 if is_link_key || token.text.ends_with('s') && parse_duration_in(token.text, None).is_some() {
-                    let advice = "write latencies and losses under [[network.links]], or in a GML file";
+                    let advice = "write latencies and losses under [[network.links]], or in a file of GraphML or GML";
                     self.skipped_values.add(|| token.error(format!("{} is ignored; {advice}", quoted(token.text))));
                 }
             }
@@ -334,22 +302,22 @@ fn html_length(text: &str) -> Option<usize> {
 mod tests {
     use super::*;
     use crate::text::line_column;
-    use crate::text::topology::edge_list::parse_edge_list;
+    use crate::text::topology::graph::parse_edges;
 
     #[test]
     fn edges_are_found_in_all_kinds_of_graphs() {
         let path = vec![(0, 1), (1, 2)];
         for text in [
-            "graph { 0 -- 1 -- 2 }",
+            "graph { 0 -- 1 -- 1 -- 2 }",
             "digraph G {\n  rankdir=LR;\n  node [shape=box, label=\"a ] b\"];\n  0 -> 1 [weight=2.5];\n  1 -> 0;\n  1 -> 2;\n}\n",
             "// made by a tool\n/* graph */\nstrict graph \"a b\" { n0; n1; n2; n0 -- n1; n1:e -- n2:port:w; n0 -- n1 }",
             "Graph{zurich--\"new york\";\"new york\"--\"a \\\"c\\\"\"[label=<<b>x</b>>]}",
             "graph { a; b; c; subgraph cluster_x { label=\"x\"; a -- b }; { b } -- { c } }",
         ] {
             assert!(is_dot(text), "{text}");
-            assert_eq!(parse_edge_list(text), Ok(path.clone()), "{text}");
+            assert_eq!(parse_edges(text), Ok(path.clone()), "{text}");
         }
-        assert_eq!(parse_edge_list("graph { 3 -- {1 2} }"), Ok(vec![(3, 1), (3, 2)]));
+        assert_eq!(parse_edges("graph { 3 -- {1 2} }"), Ok(vec![(3, 1), (3, 2)]));
         assert!(!is_dot("graph,node\n0,1") && !is_dot("0 1") && !is_dot(""));
     }
 
@@ -357,17 +325,16 @@ mod tests {
     fn errors_have_positions() {
         let deep = format!("graph {}", "{".repeat(200));
         for (text, line, column, expected) in [
-            ("graph {\n  0 -- hub\n}", 2, 8, "node \"hub\" has a name, but node 0 has a number"),
+            ("graph {\n  0 -- hub\n}", 2, 8, "invalid node \"hub\"; write a whole number from 0, or give all nodes names"),
             ("graph {\n  0 -- 1\n", 3, 1, "expected a node or }, but the file ends"),
             ("graph {\n  0 -- ;\n}", 2, 8, "expected a node or }, found \";\""),
             ("graph { 0 -- 1 [label=\"x] }", 1, 23, "this is never closed; add \""),
             ("graph { 0 -- 1 [x }", 1, 20, "expected ], but the file ends"),
             ("graph { 0 -- 1 }\ngraph { }", 2, 1, "a file can have only one graph"),
-            ("graph { 0 -- 1 -- 1 }", 1, 9, "node 1 is linked to itself"),
             ("graph { 0; 1 }", 1, 1, "the file has no edges"),
             (&deep, 1, 107, "more than 100 nested subgraphs"),
         ] {
-            let error = parse_edge_list(text).unwrap_err();
+            let error = parse_edges(text).unwrap_err();
             assert!(error.message.contains(expected), "{text:?}: {error:?}");
             assert_eq!(line_column(text.as_bytes(), error.span.start), (line, column), "{text:?}: {error:?}");
         }

@@ -1,22 +1,22 @@
 //! Converts the graph in a file to a topology, and the latencies and losses of its edges to entries of `[[network.links]]`.
 
-use super::edge_list::{EdgeValues, Graph, parse_graph};
+use super::graph::{EdgeValues, Graph, parse_graph};
 use crate::plan::{DEFAULT_CLASS, LinkEntry, LinkOptions, LinkSelection, NodeSelection, starts_with_node_and_edge_counts};
-use crate::text::cells::{Diagnostic, Repeated};
+use crate::text::cells::{Diagnostic, Repeated, Sheet};
 use crate::text::network::check_entry_count;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::topology::{InvalidTopology, Topology};
 
 /// `first` is the number that the file gives to node 0.
 pub(super) fn parse_topology_file(
-    text: &str,
+    sheet: Sheet<'_>,
     first: u32,
     node_count: u32,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<(Topology, Vec<LinkEntry>), Diagnostic> {
-    let mut graph = parse_graph(text, warnings)?;
+    let mut graph = parse_graph(sheet, warnings)?;
     if first == 0 {
         warnings.extend(close_gaps(&mut graph, node_count));
     }
@@ -27,13 +27,16 @@ pub(super) fn parse_topology_file(
     }
     if let Some(edge) = graph.edges.iter().find(|edge| edge.ends.0.max(edge.ends.1) >= node_count) {
         let node = if edge.ends.0 >= node_count { edge.ends.0 } else { edge.ends.1 };
-        let hint = if first > 0 {
+        let hint = if graph.has_names {
+            let advice = "and call the columns of any header source and target";
+            format!("; the file names {0} nodes, so write nodes = {0}, {advice}", graph.nodes.len())
+        } else if first > 0 {
             format!("; the file calls this node {}", u64::from(node) + u64::from(first))
         } else if *edge == graph.edges[0] && starts_with_node_and_edge_counts(&graph.distinct_edges()) {
             "; this line seems to contain the node and edge counts: remove it".to_string()
         } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0 && edge.ends.0.max(edge.ends.1) <= node_count) {
             "; if the file numbers nodes from 1, add first = 1 beside \"file\"".to_string()
-        } else if let count = named_nodes(&graph).len()
+        } else if let count = graph.nodes.len()
             && count <= node as usize
         {
             format!("; the file names {count} nodes, and with nodes = {count} they are renumbered")
@@ -46,26 +49,20 @@ pub(super) fn parse_topology_file(
     Ok((Topology::Edges(graph.distinct_edges().into()), link_entries(&graph, node_count, warnings)?))
 }
 
-fn named_nodes(graph: &Graph) -> ChunkSet<u32> {
-    graph.edges.iter().flat_map(|edge| [edge.ends.0, edge.ends.1]).collect()
-}
-
 /// Numbers the nodes from 0 if only gaps between their numbers keep them from fitting the scenario.
 fn close_gaps(graph: &mut Graph, node_count: u32) -> Option<Diagnostic> {
-    if graph.declared.is_empty() && !starts_with_node_and_edge_counts(&graph.distinct_edges()) {
-        let ends = named_nodes(graph);
-        // With fewer nodes than the scenario, a high number is more likely a mistake.
-        if ends.len() == node_count as usize {
-            graph.declared.extend(ends);
-        }
-    }
-    let (lowest, highest) = (*graph.declared.first()?, *graph.declared.last()?);
-    let has_gaps = (highest - lowest) as usize >= graph.declared.len();
+    let (lowest, highest) = (*graph.nodes.first()?, *graph.nodes.last()?);
+    let has_gaps = (highest - lowest) as usize >= graph.nodes.len();
     let exceeds = graph.edges.iter().any(|edge| edge.ends.0.max(edge.ends.1) >= node_count);
-    if !has_gaps || !exceeds || graph.declared.len() > node_count as usize {
+    // In a list with fewer nodes than the scenario, a high number is more likely a mistake.
+    let fits = || match graph.declares_nodes {
+        true => graph.nodes.len() <= node_count as usize,
+        false => graph.nodes.len() == node_count as usize && !starts_with_node_and_edge_counts(&graph.distinct_edges()),
+    };
+    if !has_gaps || !exceeds || !fits() {
         return None;
     }
-    let rank = |number: u32| graph.declared.partition_point(|other| *other < number) as u32;
+    let rank = |number: u32| graph.nodes.partition_point(|other| *other < number) as u32;
     for edge in &mut graph.edges {
         edge.ends = (rank(edge.ends.0), rank(edge.ends.1));
     }

@@ -1,12 +1,9 @@
 //! Reads a graph in GML, as networkx and Shadow write it: `graph [ node [ id 0 ] edge [ source 0 target 1 latency "5 ms" ] ]`.
 
-use super::edge_list::{Edge, EdgeValues, Graph, parse_node};
-use crate::text::cells::numbers::{parse_duration_in, time_unit};
-use crate::text::cells::{Cell, Diagnostic, Repeated};
-use crate::units::{quoted, to_probability};
-use quorate_engine::collections::{ChunkSet, HashMap, HashSet};
-use quorate_engine::random::Probability;
-use quorate_engine::time::Nanos;
+use super::declared::GraphBuilder;
+use super::graph::{EdgeValues, Graph};
+use crate::text::cells::{Cell, Diagnostic};
+use crate::units::quoted;
 
 /// Whether the text begins with `graph [`, possibly after a few keys such as `Creator`.
 pub(super) fn is_gml(text: &str) -> bool {
@@ -25,7 +22,7 @@ pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<
             ("graph", None) if has_graph => return Err(key.diagnostic("a file can have only one graph; remove this one")),
             ("graph", None) => {
                 has_graph = true;
-                builder.read_graph(&mut parser)?;
+                read_graph(&mut parser, &mut builder)?;
             }
             ("node" | "edge", _) => return Err(key.diagnostic("this is outside the graph; remove a ] before it")),
             (_, None) => parser.skip_list()?,
@@ -35,132 +32,49 @@ pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<
     builder.finish(warnings)
 }
 
-#[derive(Default)]
-struct GraphBuilder<'a> {
-    /// The edges so far. Their ends are the ids of nodes.
-    graph: Graph,
-    /// The label of each node by its id, if the label is a number.
-    labels: HashMap<u32, Option<u32>>,
-    /// The first use of each attribute that has no effect on the simulation.
-    unused_keys: Vec<Cell<'a>>,
-    loops: Repeated,
+fn read_graph<'a>(parser: &mut Parser<'a>, builder: &mut GraphBuilder<'a>) -> Result<(), Diagnostic> {
+    while let Some((key, value)) = parser.next_entry()? {
+        match (key.text, value) {
+            ("node", None) => read_node(&key, parser, builder)?,
+            ("edge", None) => read_edge(&key, parser, builder)?,
+            ("directed", Some(value)) => builder.graph.is_directed = value.text != "0",
+            (_, None) => parser.skip_list()?,
+            (_, Some(_)) => {}
+        }
+    }
+    Ok(())
 }
 
-/// Maximum number of unused attributes that a warning lists.
-const UNUSED_KEYS_MAX: usize = 8;
-
-impl<'a> GraphBuilder<'a> {
-    fn read_graph(&mut self, parser: &mut Parser<'a>) -> Result<(), Diagnostic> {
-        while let Some((key, value)) = parser.next_entry()? {
-            match (key.text, value) {
-                ("node", None) => self.read_node(&key, parser)?,
-                ("edge", None) => self.read_edge(&key, parser)?,
-                ("directed", Some(value)) => self.graph.is_directed = value.text != "0",
-                (_, None) => parser.skip_list()?,
-                (_, Some(_)) => {}
-            }
-        }
-        Ok(())
-    }
-
-    fn read_node(&mut self, start: &Cell<'a>, parser: &mut Parser<'a>) -> Result<(), Diagnostic> {
-        let (mut id, mut label) = (None, None);
-        while let Some((key, value)) = parser.next_entry()? {
-            match (key.text, value) {
-                ("id", Some(value)) => id = Some(parse_node(&value)?),
-                ("label", Some(value)) => label = value.text.parse().ok(),
-                ("edge", None) => return Err(key.diagnostic("this edge is inside a node; add ] before it")),
-                (_, None) => parser.skip_list()?,
-                (name, Some(_)) if name.contains("bandwidth") => self.add_unused(key),
-                (_, Some(_)) => {}
-            }
-        }
-        let id = id.ok_or_else(|| start.diagnostic("this node has no id; add one, such as id 0"))?;
-        match self.labels.insert(id, label) {
-            Some(_) => Err(start.diagnostic(format!("duplicate node with id {id}; remove one"))),
-            None => Ok(()),
+fn read_node<'a>(start: &Cell<'a>, parser: &mut Parser<'a>, builder: &mut GraphBuilder<'a>) -> Result<(), Diagnostic> {
+    let (mut id, mut label) = (None, None);
+    while let Some((key, value)) = parser.next_entry()? {
+        match (key.text, value) {
+            ("id", Some(value)) => id = Some(value),
+            ("label", Some(value)) => label = value.text.parse().ok(),
+            ("edge", None) => return Err(key.diagnostic("this edge is inside a node; add ] before it")),
+            (_, None) => parser.skip_list()?,
+            (name, Some(_)) if name.contains("bandwidth") => builder.add_unused(&key),
+            (_, Some(_)) => {}
         }
     }
-
-    fn read_edge(&mut self, start: &Cell<'a>, parser: &mut Parser<'a>) -> Result<(), Diagnostic> {
-        let (mut source, mut target, mut values) = (None, None, EdgeValues::default());
-        while let Some((key, value)) = parser.next_entry()? {
-            let Some(value) = value else {
-                if key.text == "edge" {
-                    return Err(key.diagnostic("this edge is inside another; add ] before it"));
-                }
-                parser.skip_list()?;
-                continue;
-            };
-            let name = key.text.to_ascii_lowercase();
-            let (name, unit) =
-                name.rsplit_once('_').and_then(|(name, unit)| Some((name, Some(time_unit(unit)?)))).unwrap_or((&name, None));
-            let is_repeated = match name {
-                "source" => source.replace(parse_node(&value)?).is_some(),
-                "target" => target.replace(parse_node(&value)?).is_some(),
-                "latency" | "delay" => values.latency.replace(parse_latency(&value, unit)?).is_some(),
-                "packet_loss" | "packetloss" | "loss" => values.loss.replace(parse_loss(&value)?).is_some(),
-                "id" | "key" | "label" => false,
-                "jitter" if matches!(parse_duration_in(value.text, Some("ms")), Some(Ok(0))) => false,
-                _ => {
-                    self.add_unused(key.clone());
-                    false
-                }
-            };
-            if is_repeated {
-                return Err(key.diagnostic(format!("{} repeats a value of this edge; remove one", quoted(key.text))));
-            }
-        }
-        let ends = source.zip(target).ok_or_else(|| start.diagnostic("this edge needs a source and a target"))?;
-        if ends.0 == ends.1 {
-            // Shadow requires such an edge for the hosts that share a node.
-            self.loops.add(|| start.diagnostic("this edge from a node to itself is skipped"));
-        } else {
-            self.graph.edges.push(Edge { ends, span: start.span.clone() });
-            self.graph.values.push(values);
-        }
-        Ok(())
-    }
-
-    fn add_unused(&mut self, key: Cell<'a>) {
-        if self.unused_keys.len() < UNUSED_KEYS_MAX && !self.unused_keys.iter().any(|other| other.text == key.text) {
-            self.unused_keys.push(key);
-        }
-    }
-
-    /// Numbers the nodes. networkx gives ids in the order of insertion, and writes its own node numbers as labels.
-    fn finish(mut self, warnings: &mut Vec<Diagnostic>) -> Result<Graph, Diagnostic> {
-        let distinct_labels: HashSet<u32> = self.labels.values().flatten().copied().collect();
-        let uses_labels = distinct_labels.len() == self.labels.len();
-        for edge in self.graph.edges.iter_mut().filter(|_| !self.labels.is_empty()) {
-            let number = |id: u32| match self.labels.get(&id) {
-                Some(label) => Ok(label.filter(|_| uses_labels).unwrap_or(id)),
-                None => Err(Diagnostic::new(edge.span.clone(), format!("no node has the id {id}; add node [ id {id} ]"))),
-            };
-            edge.ends = (number(edge.ends.0)?, number(edge.ends.1)?);
-        }
-        let numbers: ChunkSet<u32> = self.labels.iter().map(|(id, label)| label.filter(|_| uses_labels).unwrap_or(*id)).collect();
-        self.graph.declared = numbers.into_iter().collect();
-        if let Some(first) = self.unused_keys.first() {
-            let names: Vec<String> = self.unused_keys.iter().map(|key| quoted(key.text)).collect();
-            let message = format!("ignored {}; only the latency and packet_loss of edges are read", names.join(", "));
-            warnings.push(first.diagnostic(message));
-        }
-        warnings.extend(self.loops.into_warning());
-        Ok(self.graph)
-    }
+    builder.add_node(start, id, label)
 }
 
-/// `unit` is the unit at the end of the key, as in `latency_ms`.
-fn parse_latency(value: &Cell<'_>, unit: Option<&str>) -> Result<Nanos, Diagnostic> {
-    let invalid =
-        || Err(format!("invalid latency {}; give it a unit, as in latency \"5 ms\" or latency_ms 5", quoted(value.text)));
-    parse_duration_in(value.text, unit).unwrap_or_else(invalid).map_err(|message| value.diagnostic(message))
-}
-
-fn parse_loss(value: &Cell<'_>) -> Result<Probability, Diagnostic> {
-    let number = value.text.parse().map_err(|_| format!("invalid loss {}; write a number from 0 to 1", quoted(value.text)));
-    number.and_then(to_probability).map_err(|message| value.diagnostic(message))
+fn read_edge<'a>(start: &Cell<'a>, parser: &mut Parser<'a>, builder: &mut GraphBuilder<'a>) -> Result<(), Diagnostic> {
+    let (mut source, mut target, mut values) = (None, None, EdgeValues::default());
+    while let Some((key, value)) = parser.next_entry()? {
+        let is_repeated = match value {
+            None if key.text == "edge" => return Err(key.diagnostic("this edge is inside another; add ] before it")),
+            None => parser.skip_list().map(|()| false)?,
+            Some(value) if key.text.eq_ignore_ascii_case("source") => source.replace(value).is_some(),
+            Some(value) if key.text.eq_ignore_ascii_case("target") => target.replace(value).is_some(),
+            Some(value) => builder.read_attribute(&key, &value, &mut values)?,
+        };
+        if is_repeated {
+            return Err(key.diagnostic(format!("{} repeats a value of this edge; remove one", quoted(key.text))));
+        }
+    }
+    builder.add_edge(start, [source, target], values)
 }
 
 /// Reads the keys and values of nested lists, without recursion.
