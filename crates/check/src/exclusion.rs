@@ -41,15 +41,24 @@ pub struct Access {
     pub accepted: bool,
 }
 
-/// Checks that no two sections overlap. A section may begin at the instant at which another ends.
-pub fn judge_sections(sections: &[Section]) -> Verdict {
+fn find_overlapping_sections(sections: &[Section]) -> Option<(HoldInterval, HoldInterval)> {
     let intervals = sections.iter().map(|section| HoldInterval {
         holder: i128::from(section.holder),
         from: i128::from(section.enter),
         to: section.leave.map_or(i128::MAX, i128::from),
         id: 0,
     });
-    match find_overlap(intervals.collect()) {
+    find_overlap(intervals.collect())
+}
+
+/// When the overlap that [`judge_sections`] reports began, in ns.
+pub fn start_of_overlap(sections: &[Section]) -> Option<u64> {
+    find_overlapping_sections(sections).and_then(|(_, second)| second.from.try_into().ok())
+}
+
+/// Checks that no two sections overlap. A section may begin at the instant at which another ends.
+pub fn judge_sections(sections: &[Section]) -> Verdict {
+    match find_overlapping_sections(sections) {
         None => Verdict::Ok,
         Some((first, second)) => Verdict::Violation(format!(
             "holder {} entered the critical section at {}, but holder {} had entered at {} and {}",

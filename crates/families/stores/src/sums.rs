@@ -80,11 +80,11 @@ impl Sums {
         &self,
         calls: &[ClientCall<'_>],
         certain: impl Fn(u32, &ClientCall<'_>) -> Totals,
-    ) -> Option<String> {
+    ) -> Option<Finding> {
         calls.iter().find_map(|call| {
             let (key, sum) = call.sum_read()?;
             let problem = outside_bounds(sum, certain(key, call), self.possible_for(key, call))?;
-            Some(format!("the read of key {key} at {} returned {problem}", call.invoked))
+            Some(Finding::violated(format!("the read of key {key} at {} returned {problem}", call.invoked)).at(call.invoked))
         })
     }
 

@@ -55,9 +55,12 @@ pub(crate) struct Conflict {
 }
 
 impl Conflict {
-    pub(crate) fn describe(&self, verb: &str) -> String {
+    /// `remark` continues the evidence.
+    pub(crate) fn finding(&self, verb: &str, remark: &str) -> Finding {
         let Conflict { at, earlier: (first_node, first), later: (node, block) } = self;
-        format!("{first_node} had {verb} {first:?}, but at {at} {node} {verb} {block:?} on another branch")
+        let evidence =
+            format!("{first_node} had {verb} {first:?}, but at {at} {node} {verb} {block:?} on another branch{remark}");
+        Finding::violated(evidence).on(*node).at(*at)
     }
 }
 

@@ -115,12 +115,11 @@ fn check_safety(run: &RunView<'_, Validator>, chains: &Chains<'_>, guilty: &Node
     let (guilty_stake, total) = (stakes.sum(guilty.iter()), stakes.total);
     let conflict = chains.monitor.conflict.as_ref().map(|conflict| {
         let names = Vec::from_iter(guilty.iter().map(|node| node.to_string())).join(", ");
-        format!(
-            "{}; conflicting votes convict {{{names}}}, with a stake of {guilty_stake} of {total}",
-            conflict.describe("finalised")
-        )
+        conflict
+            .finding("finalised", &format!("; conflicting votes convict {{{names}}}, with a stake of {guilty_stake} of {total}"))
     });
-    let unaccounted = conflict.clone().filter(|_| 3 * guilty_stake < total).or_else(|| find_unproven_finality(chains));
+    let unaccounted =
+        conflict.clone().filter(|_| 3 * guilty_stake < total).or_else(|| find_unproven_finality(chains).map(Finding::violated));
     let amnesia = conditions.has_lost_disk.then_some("a validator lost the votes on its disk");
     let liars = (3 * stakes.sum(conditions.dishonest.iter()) >= total).then_some("a third of the stake is byzantine");
     [

@@ -85,7 +85,7 @@ impl Declaration for Miner {
         let difficulties = || best.chain().map(|block| options.difficulty_after(block));
         let [difficulty_min, difficulty_max] =
             [u64::min, u64::max].map(|pick| difficulties().fold(Work::GENESIS.difficulty, pick));
-        let conflict = monitor.conflict.as_ref().map(|conflict| conflict.describe("confirmed"));
+        let conflict = monitor.conflict.as_ref().map(|conflict| conflict.finding("confirmed", ""));
         let natural_fork = natural_fork_excuse(run, conditions, options.mining_time(1.0, difficulty_min));
         let (honest_interval, spread) =
             (options.mining_time(honest_share, difficulty_max), spread_time(run, conditions.delay_median));

@@ -107,10 +107,11 @@ fn fates(monitor: &TangleMonitor, loser: Spends) -> Vec<BlockFate<'_>> {
     fates.collect()
 }
 
-fn find_double_spend(monitor: &TangleMonitor) -> Option<String> {
+fn find_double_spend(monitor: &TangleMonitor) -> Option<Finding> {
     let first = |spend| monitor.blocks.values().filter(|seen| seen.spends & spend != 0).filter_map(|seen| seen.confirmed).min();
     let ((paid_at, merchant), (at, node)) = (first(PAYMENT)?, first(DOUBLE_SPEND)?);
-    Some(format!("{merchant} confirmed the payment at {paid_at}, and {node} the other spend of its coin at {at}"))
+    let evidence = format!("{merchant} confirmed the payment at {paid_at}, and {node} the other spend of its coin at {at}");
+    Some(Finding::violated(evidence).at(paid_at).at(at))
 }
 
 fn check_left_behind(run: &RunView<'_, Node>, conditions: &Conditions, loser: Spends) -> Finding {

@@ -84,7 +84,7 @@ struct Executions {
     /// When the job of each started task was accepted, and when the task first started.
     waits: Vec<(Time, Time)>,
     repeated_count: u32,
-    first_repetition: Option<String>,
+    first_repetition: Option<Finding>,
     first_start: Option<Time>,
     last_finish: Option<Time>,
     useful_seconds: f64,
@@ -119,7 +119,7 @@ impl Executions {
         if let Some((earlier, worker)) = history.first_start {
             self.repeated_count += 1;
             let describe = || format!("{worker} started task {task:?} at {earlier}, and {node} started it again at {time}");
-            self.first_repetition.get_or_insert_with(describe);
+            self.first_repetition.get_or_insert_with(|| Finding::violated(describe()).on(node).at(time));
         } else {
             history.first_start = Some((time, node));
             self.waits.extend(self.accepted_at.get(&task.job.0).map(|accepted_at| (*accepted_at, time)));

@@ -56,18 +56,29 @@ impl DurableState<Member> for OnDisk {
     }
 }
 
+/// The time and the sender of a message. A record has neither.
+type Place = Option<(Time, NodeId)>;
+
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct TrafficMonitor {
     disks: ChunkMap<NodeId, OnDisk>,
     last_sent_epochs: ChunkMap<NodeId, u32>,
-    /// The evidence of the first violation of each check.
-    pub(super) violations: ChunkMap<&'static str, String>,
+    /// The place and the evidence of the first violation of each check.
+    violations: ChunkMap<&'static str, (Place, String)>,
 }
 
 impl TrafficMonitor {
-    fn require(&mut self, check: CheckInfo, holds: bool, evidence: impl FnOnce() -> String) {
+    pub(super) fn finding(&self, check: CheckInfo) -> Finding {
+        match self.violations.get(check.name) {
+            Some((Some((at, node)), evidence)) => Finding::violated(evidence).on(*node).at(*at),
+            Some((None, evidence)) => Finding::violated(evidence),
+            None => Finding::default(),
+        }
+    }
+
+    fn require(&mut self, check: CheckInfo, place: Place, holds: bool, evidence: impl FnOnce() -> String) {
         if !holds {
-            self.violations.entry(check.name).or_insert_with(evidence);
+            self.violations.entry(check.name).or_insert_with(|| (place, evidence()));
         }
     }
 }
@@ -85,7 +96,7 @@ impl Monitor<Member> for TrafficMonitor {
             let disk = self.disks.entry(node).or_default();
             disk.add_record(record);
             let OnDisk { epoch, oldest_plan, newest_plan, .. } = *disk;
-            self.require(ACTIVE_PLAN_EXISTS, node != STORE || (oldest_plan..=newest_plan).contains(&epoch), || {
+            self.require(ACTIVE_PLAN_EXISTS, None, node != STORE || (oldest_plan..=newest_plan).contains(&epoch), || {
                 format!("plan {epoch} is active, but the store holds only the plans {oldest_plan} to {newest_plan}")
             });
         }
@@ -94,15 +105,16 @@ impl Monitor<Member> for TrafficMonitor {
     fn message_sent(&mut self, at: Time, from: NodeId, to: NodeId, message: &Message) {
         let (epoch, key) = message.epoch_and_key();
         let previous = self.last_sent_epochs.insert(from, epoch).unwrap_or(0);
-        self.require(EPOCHS_INCREASE, epoch >= previous, || {
+        let place = Some((at, from));
+        self.require(EPOCHS_INCREASE, place, epoch >= previous, || {
             format!("at {at}, {from} went back from epoch {previous} to {epoch}")
         });
         let keys = self.disks.get(&to).map(|disk| disk.keys).unwrap_or_default();
-        self.require(NO_KEY_GAP, keys.holds(key), || {
+        self.require(NO_KEY_GAP, place, keys.holds(key), || {
             format!("at {at}, {from} encrypted with key {key} for {to}, which lacks it")
         });
         if let Message::Served { caller_epoch, .. } = *message {
-            self.require(STALE_REFUSED, caller_epoch >= epoch, || {
+            self.require(STALE_REFUSED, place, caller_epoch >= epoch, || {
                 format!("at {at}, {from} in epoch {epoch} served {to}, which called in epoch {caller_epoch}")
             });
         }

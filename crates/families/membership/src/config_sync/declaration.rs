@@ -47,7 +47,7 @@ impl Declaration for Member {
     }
 
     fn report(run: &RunView<'_, Member>, report: &mut Report) {
-        report.judge_all(Self::CHECKS.iter().map(|check| (*check, run.monitor.violations.get(check.name).cloned())));
+        report.judge_all(Self::CHECKS.iter().map(|check| (*check, run.monitor.finding(*check))));
         report.excuse(Self::CHECKS, quorate::judge::lost_disk(&report.outcome));
         excuse_drift(STEPS_CONFIRMED, run.job, report);
         report.add_metrics(measure(run, &report.outcome));

@@ -114,13 +114,14 @@ impl Judge<'_> {
         };
         let age_max = self.stretch(ttl).saturating_add(delay_max.saturating_mul(hop_count));
         for Listing { node, service, period: Period { from: at, .. }, dead, foreign, .. } in listings {
+            let violated = |evidence: String| Finding::violated(evidence).on(*node).at(*at);
             if let Some(instance) = foreign {
-                return Finding::violated(format!("at {at} {node} listed {instance}, which does not run service {service}"));
+                return violated(format!("at {at} {node} listed {instance}, which does not run service {service}"));
             }
             let age = |crashed: Time| at.since(crashed) - stalls.overlap(Period { from: crashed, until: *at });
             if let Some((instance, crashed)) = dead.iter().find(|(_, crashed)| age(*crashed) > age_max) {
                 let ttl = format_duration(ttl);
-                return Finding::violated(format!(
+                return violated(format!(
                     "at {at} {node} listed {instance}, which has been down since {crashed}; the time to live is {ttl}"
                 ));
             }
@@ -148,16 +149,16 @@ impl Judge<'_> {
 
     fn check_live(&self, listings: &[Listing]) -> Finding {
         let is_incomplete = |listing: &&Listing| !listing.missing.is_empty();
-        let describe = |Listing { node, service, period, missing, .. }: &Listing| {
-            format!("at {} {node} did not list {}, a live instance of service {service}", period.until, missing[0])
+        let stalled = |Listing { node, service, period, missing, .. }: &Listing| {
+            let evidence =
+                format!("at {} {node} did not list {}, a live instance of service {service}", period.until, missing[0]);
+            Finding::stalled(evidence).on(*node).at(period.until)
         };
         if let Some(listing) = listings.iter().filter(is_incomplete).find(|listing| self.is_settled(listing)) {
-            return Finding::stalled(describe(listing)).on(listing.node).unless(self.broken_assumption(listing.period.from));
+            return stalled(listing).unless(self.broken_assumption(listing.period.from));
         }
         match listings.last().filter(is_incomplete) {
-            Some(last) => {
-                Finding::stalled(describe(last)).unless(Some("no lookup came late enough after the last fault or start"))
-            }
+            Some(last) => stalled(last).unless(Some("no lookup came late enough after the last fault or start")),
             None => Finding::default(),
         }
     }

@@ -25,7 +25,8 @@ pub(super) fn judge(run: &RunView<'_, Node>, timeline: &Timeline, report: &mut R
     let settings = run.options;
     let find = |violation: fn(&Settings, &Timeline, &Access) -> Option<String>| {
         timeline.accesses.iter().find_map(|access| {
-            Some(format!("at {}, {} {}", access.completed, access.node, violation(settings, timeline, access)?))
+            let (at, node, flaw) = (access.completed, access.node, violation(settings, timeline, access)?);
+            Some(Finding::violated(format!("at {at}, {node} {flaw}")).on(node).at(at))
         })
     };
     let hasty = || timeline.rollouts.iter().find_map(|(version, rollout)| hasty_step(settings, *version, rollout));
@@ -37,17 +38,18 @@ pub(super) fn judge(run: &RunView<'_, Node>, timeline: &Timeline, report: &mut R
     report.excuse(&[FETCHES_FRESH.name()], has_drifted.then_some("a clock drifts by 0.1 % or more"));
 }
 
-fn early_answer(run: &RunView<'_, Node>, timeline: &Timeline, report: &Report) -> Option<String> {
+fn early_answer(run: &RunView<'_, Node>, timeline: &Timeline, report: &Report) -> Option<Finding> {
     let agreed: ChunkMap<usize, Time> =
         timeline.rollouts.values().map(|rollout| (rollout.change.operation.index(), rollout.agreed)).collect();
     report.outcome.operations.iter().enumerate().find_map(|(index, operation)| {
         let answered = operation.completed().filter(|_| run.client_calls[index].1 == Some(Response::Agreed))?;
         let is_early = agreed.get(&index).is_none_or(|agreed| *agreed > answered);
-        is_early.then(|| format!("at {answered}, operation {index} was acknowledged, but its change was not committed"))
+        let describe = || format!("at {answered}, operation {index} was acknowledged, but its change was not committed");
+        is_early.then(|| Finding::violated(describe()).at(answered))
     })
 }
 
-fn hasty_step(settings: &Settings, version: u32, rollout: &Rollout) -> Option<String> {
+fn hasty_step(settings: &Settings, version: u32, rollout: &Rollout) -> Option<Finding> {
     let is_sure_to_show = settings.harm_rate == 1.0 && settings.error_threshold < 1.0 && settings.min_samples > 0;
     let must_halt = is_sure_to_show && settings.is_bad(version) && !rollout.change.is_revocation;
     let (mut size, mut started, mut is_halted) = (0, rollout.agreed, false);
@@ -61,7 +63,7 @@ fn hasty_step(settings: &Settings, version: u32, rollout: &Rollout) -> Option<St
             _ => falls_short(at.since(started), settings.bake_time).then_some("passed a stage before the bake time"),
         };
         if let Some(problem) = problem {
-            return Some(format!("at {at}, version {version} {problem}"));
+            return Some(Finding::violated(format!("at {at}, version {version} {problem}")).at(at));
         }
         match step {
             Step::Expose(next) => (size, started) = (next, at),

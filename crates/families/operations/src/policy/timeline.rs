@@ -49,7 +49,7 @@ pub(super) struct Timeline {
     pub(super) rollouts: ChunkMap<u32, Rollout>,
     versions_by_user: ChunkMap<u32, Vec<u32>>,
     pub(super) accesses: Vec<Access>,
-    pub(super) disagreement: Option<String>,
+    pub(super) disagreement: Option<Finding>,
 }
 
 impl Timeline {
@@ -61,7 +61,8 @@ impl Timeline {
                 None => timeline.add(at, command, run.options.staged_revocations),
                 Some(earlier) if earlier == command => {}
                 Some(_) => {
-                    _ = timeline.disagreement.get_or_insert(format!("at {at}, {node} applied another revision {revision}"))
+                    let evidence = format!("at {at}, {node} applied another revision {revision}");
+                    timeline.disagreement.get_or_insert(Finding::violated(evidence).on(node).at(at));
                 }
             }
         }

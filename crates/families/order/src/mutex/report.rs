@@ -81,8 +81,11 @@ fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) ->
 
 pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut Report) {
     let timeline = collect_timeline(run, report.outcome.ended);
-    let verdict = exclusion::judge_sections(&timeline.sections);
-    report.judge(SECTIONS_DISJOINT, verdict);
+    let mut finding = exclusion::judge_sections(&timeline.sections).into_finding();
+    if finding.is_refuted() {
+        finding.times.extend(exclusion::start_of_overlap(&timeline.sections).map(Time));
+    }
+    report.judge(SECTIONS_DISJOINT, finding);
     report.judge(NO_STARVATION, check_no_starvation(run, report, &timeline));
     let entry_count = timeline.sections.len();
     let algorithm_kinds = report.outcome.ledger.by_kind().skip(LinkKinds::KINDS.len());

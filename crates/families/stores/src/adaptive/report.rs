@@ -44,9 +44,9 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.add_metrics(measure(run, &calls, &sums, report));
 }
 
-fn find_overdraft(sums: &Sums, call: &ClientCall<'_>) -> Option<String> {
+fn find_overdraft(sums: &Sums, call: &ClientCall<'_>) -> Option<Finding> {
     let ((key, amount), time) = (key_and_amount(call.request), call.completed);
-    match *call.response? {
+    let evidence = match *call.response? {
         Response::Count(balance) if balance < 0 => Some(format!("a read of key {key} returned {balance} at {time}")),
         Response::Done if amount < 0 => {
             let (withdrawn, deposited) =
@@ -56,15 +56,20 @@ fn find_overdraft(sums: &Sums, call: &ClientCall<'_>) -> Option<String> {
             })
         }
         _ => None,
-    }
+    };
+    Some(Finding::violated(evidence?).at(time))
 }
 
-fn find_wrong_denial(sums: &Sums, call: &ClientCall<'_>) -> Option<String> {
+fn find_wrong_denial(sums: &Sums, call: &ClientCall<'_>) -> Option<Finding> {
     call.response.filter(|response| **response == DENIED)?;
     let (key, amount) = key_and_amount(call.request);
     let least = sums.local_for(key, call).added - sums.possible_for(key, call).subtracted;
     (least + amount >= 0).then(|| {
-        format!("a withdrawal of {} from key {key} at {} was denied with a balance of at least {least}", -amount, call.invoked)
+        let (amount, at) = (-amount, call.invoked);
+        Finding::violated(format!(
+            "a withdrawal of {amount} from key {key} at {at} was denied with a balance of at least {least}"
+        ))
+        .at(at)
     })
 }
 

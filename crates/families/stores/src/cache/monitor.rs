@@ -16,7 +16,7 @@ pub(super) struct FetchMonitor {
     /// By server and key: the newest task that the database has answered. A retry can cross that answer.
     answered: ChunkMap<(NodeId, u32), u64>,
     /// Describes the first fetch that overlapped another.
-    pub duplicate_fetch: Option<String>,
+    pub duplicate_fetch: Option<(Time, NodeId, String)>,
 }
 
 impl FetchMonitor {
@@ -28,7 +28,7 @@ impl FetchMonitor {
         if self.last_fetches.insert((server, key), task).is_some_and(is_rival) {
             let describe =
                 || format!("at {at}, {server} asked the database for key {key} while its previous fetch was unanswered");
-            self.duplicate_fetch.get_or_insert_with(describe);
+            self.duplicate_fetch.get_or_insert_with(|| (at, server, describe()));
         }
     }
 }

@@ -62,7 +62,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
                 is_unreliable.or(lacks_leases).or(database_is_down).or(quorate::judge::byzantine_node(&report.outcome)),
             ),
         ),
-        (ONE_FETCH, unless_held(run.monitor.duplicate_fetch.clone().into_finding(), lacks_coalescing)),
+        (ONE_FETCH, unless_held(judge_duplicate_fetch(run), lacks_coalescing)),
         (FETCHES_END, judge_fetches(run)),
         (WRITES_KEPT, unless_held(writes_verdict, writes_back)),
     ]);
@@ -104,6 +104,10 @@ fn find_stalest_read<'a>(run: &Run<'_>, audit: &'a Audit<'_>) -> Option<(&'a Acc
     audit.reads.iter().map(|read| (read, staleness(read).unwrap_or(0))).max_by_key(|(_, staleness)| *staleness)
 }
 
+fn judge_duplicate_fetch(run: &Run<'_>) -> Finding {
+    run.monitor.duplicate_fetch.clone().map(|(at, node, evidence)| Finding::violated(evidence).on(node).at(at)).into_finding()
+}
+
 fn judge_bound(bound: Nanos, stalest: Option<(&Access, Nanos)>) -> Finding {
     if bound == 0 {
         return Finding::not_judged("max-staleness is 0s, which sets no bound");
@@ -111,11 +115,8 @@ fn judge_bound(bound: Nanos, stalest: Option<(&Access, Nanos)>) -> Finding {
     stalest
         .filter(|(_, staleness)| *staleness > bound)
         .map(|(read, staleness)| {
-            format!(
-                "{read}, which had been overwritten for {}; the bound is {}",
-                format_duration(staleness),
-                format_duration(bound)
-            )
+            let (staleness, bound) = (format_duration(staleness), format_duration(bound));
+            read.violation(&format!(", which had been overwritten for {staleness}; the bound is {bound}"))
         })
         .into_finding()
 }

@@ -36,6 +36,13 @@ pub(crate) struct Access {
     pub source: Option<Tier>,
 }
 
+impl Access {
+    /// `flaw` continues the description of this read.
+    pub(crate) fn violation(&self, flaw: &str) -> Finding {
+        Finding::violated(format!("{self}{flaw}")).at(self.invoked)
+    }
+}
+
 /// Describes a read.
 impl fmt::Display for Access {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -116,7 +123,9 @@ impl<'a> Audit<'a> {
             .find_map(|read| {
                 let (at, invalidated) = self.observer.invalidation_before(read.node?, read.key, read.invoked)?;
                 let version = read.version.filter(|version| *version < invalidated)?;
-                Some(format!("{read} (version {version}), although the node had acknowledged version {invalidated} at {at}"))
+                Some(read.violation(&format!(
+                    " (version {version}), although the node had acknowledged version {invalidated} at {at}"
+                )))
             })
             .into_finding()
     }

@@ -72,8 +72,12 @@ fn judge_registers(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report:
         .or(has_retry.then_some("a client repeated a write, which may then take effect twice"));
 
     let writes = WriteOrder::of(calls);
-    let first_miss =
-        |scope| calls.iter().find_map(|read| Some(describe_miss(read, writes.missed_by(read, scope)?))).into_finding();
+    let first_miss = |scope| {
+        calls
+            .iter()
+            .find_map(|read| Some(Finding::violated(describe_miss(read, writes.missed_by(read, scope)?)).at(read.invoked)))
+            .into_finding()
+    };
     let unwritten = quorate_check::linearizable::judge_written_values(&history).into_finding();
     report.judge_all([
         (REGIONAL_READS, unwritten.or_else(|| first_miss(Scope::Region).unless(wall_clock))),

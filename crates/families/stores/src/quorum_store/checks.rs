@@ -37,6 +37,10 @@ pub(super) fn judge(
     let find = |find_violation: &dyn Fn(&KeyHistory<'_>) -> Option<String>| {
         keys.iter().find_map(|key| Some(format!("key {}: {}", key.key, find_violation(key)?)))
     };
+    let find_read = |find_violation: &dyn Fn(&KeyHistory<'_>) -> Option<(Time, String)>| {
+        let found = keys.iter().find_map(|key| Some((key.key, find_violation(key)?)));
+        found.map(|(key, (at, flaw))| Finding::violated(format!("key {key}: the read at {at} {flaw}")).at(at)).into_finding()
+    };
     // A plain pass would make a summary over seeds count only the lucky runs.
     let limit = |finding: Finding, excuse: Excuse| excuse.into_iter().fold(finding, without_promise);
     let converges = match run.live().next() {
@@ -54,9 +58,9 @@ pub(super) fn judge(
     let skipped = skipped.map(|reason| Finding::not_judged(format!("not promised because {reason}")));
     [
         (CONVERGES, converges),
-        (WRITTEN, find(&find_unwritten_value).into_finding().unless(excuses.written)),
+        (WRITTEN, find_read(&find_unwritten_value).unless(excuses.written)),
         (NOTHING_LOST, nothing_lost),
-        (FRESH_READS, limit(find(&|key| find_stale_read(run.options, key)).into_finding(), excuses.fresh_reads)),
+        (FRESH_READS, limit(find_read(&|key| find_stale_read(run.options, key)), excuses.fresh_reads)),
         (
             LINEARIZABLE,
             skipped.unwrap_or_else(|| limit(unless_measuring(run.job, || judge_linearizable(history)), excuses.linearizable)),
@@ -82,10 +86,10 @@ fn find_divergence(key: &KeyHistory<'_>) -> Option<String> {
     Some(format!("{first} ends with {}, but {other} with {}", describe(values), describe(other_values)))
 }
 
-fn find_unwritten_value(key: &KeyHistory<'_>) -> Option<String> {
+fn find_unwritten_value(key: &KeyHistory<'_>) -> Option<(Time, String)> {
     key.reads.iter().find_map(|read| {
         let value = read.values().iter().flatten().find(|value| !key.was_written(**value))?;
-        Some(format!("the read at {} returned {value}, whose write had failed or was never requested", read.invoked))
+        Some((read.invoked, format!("returned {value}, whose write had failed or was never requested")))
     })
 }
 
@@ -97,13 +101,13 @@ fn find_loss(run: &RunView<'_, Node>, key: &KeyHistory<'_>) -> Option<String> {
     Some(format!("the replicas end with {}, which is older than {write}", describe(&key.survivors)))
 }
 
-fn find_stale_read(options: &Settings, key: &KeyHistory<'_>) -> Option<String> {
+fn find_stale_read(options: &Settings, key: &KeyHistory<'_>) -> Option<(Time, String)> {
     // With dots, a write that reads its predecessors leaves none of them as a sibling. Otherwise the freshest sibling counts.
     let judges_each_sibling = options.versioning == Versioning::Dotted && options.reads_meet_writes();
     key.reads.iter().find_map(|read| {
         let write = key.latest_write(read.begin)?;
         let mut groups = read.values().chunks(if judges_each_sibling { 1 } else { read.values().len() });
         let stale = groups.find(|values| key.is_newer(write, values, read.end))?;
-        Some(format!("the read at {} returned {}, which is older than {write}", read.invoked, describe(stale)))
+        Some((read.invoked, format!("returned {}, which is older than {write}", describe(stale))))
     })
 }

@@ -28,7 +28,8 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         None => (missed.first(), Some("the client changed its follower")),
     };
     let evidence = first_missed.map(|(read, write)| {
-        format!("{read}, which is older than its own write of {}, acknowledged at {}", describe(write.value), write.completed)
+        let value = describe(write.value);
+        read.violation(&format!(", which is older than its own write of {value}, acknowledged at {}", write.completed))
     });
     let is_database_down = regions.iter().any(|region| run.replicas[region.database().index()].is_none());
     report.judge_all([

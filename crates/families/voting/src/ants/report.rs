@@ -32,7 +32,7 @@ pub(super) enum Measure {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct TripMonitor {
-    first_loop: Option<String>,
+    first_loop: Option<(Time, NodeId, String)>,
     change_count: u64,
 }
 
@@ -49,7 +49,8 @@ impl Monitor<Router> for TripMonitor {
         let (Message::Ant(trip) | Message::Packet(trip)) = message else { return };
         if self.first_loop.is_none() && trip.path.iter().any(|hop| hop.node == to) {
             let traveller = if trip.operation.is_some() { "a packet" } else { "an ant" };
-            self.first_loop = Some(format!("at {at} on {from}: {traveller} goes to {to}, which it has visited before"));
+            let evidence = format!("at {at} on {from}: {traveller} goes to {to}, which it has visited before");
+            self.first_loop = Some((at, from, evidence));
         }
     }
 }
@@ -82,7 +83,8 @@ impl Declaration for Router {
         let hops_max = run.options.hop_limit.min(run.replicas.len());
         let network = FinalNetwork::new(run, report.outcome.faults(), report.outcome.ended);
         let routes: Vec<Route> = (0..run.options.destinations).flat_map(|node| network.routes_to(NodeId(node))).collect();
-        report.judge(LOOP_FREE, run.monitor.first_loop.clone());
+        let first_loop = run.monitor.first_loop.clone();
+        report.judge(LOOP_FREE, first_loop.map(|(at, node, evidence)| Finding::violated(evidence).on(node).at(at)));
         report.judge(
             ROUTES_FOUND,
             routes.iter().find(|route| !route.arrives()).map(describe_failure).into_finding().with_cases(routes.len()),

@@ -41,11 +41,7 @@ pub(super) fn judge(
     losses: &Losses<'_>,
 ) -> [(CheckInfo, Finding); 7] {
     let each_write = |rule: &dyn Fn(&Write<'_>) -> Audited| {
-        replay
-            .writes
-            .iter()
-            .try_for_each(|write| rule(write).map_err(|fault| describe(run, write.version, &fault)))
-            .into_finding()
+        replay.writes.iter().find_map(|write| Some(wrong_write(run, write.version, &rule(write).err()?))).into_finding()
     };
     [
         (STRATEGY_FOLLOWED, each_write(&|write| strategy_followed(run, write).and_then(|()| vector_is_true(write)))),
@@ -59,13 +55,16 @@ pub(super) fn judge(
 }
 
 /// `fault` completes the sentence "n1 writes ITEMS to key 0".
-fn describe(run: &RunView<'_, Node>, version: &Version, fault: &str) -> String {
+fn wrong_write(run: &RunView<'_, Node>, version: &Version, fault: &str) -> Finding {
     let author = version.dot.author;
     let is_its_fact =
         |fact: &Fact| matches!(*fact, Fact::Wrote { key, number, .. } if (key, number) == (version.key, version.dot.number));
     let fact = run.facts.iter().rfind(|(_, node, fact)| *node == author && is_its_fact(fact));
-    let place = fact.map(|(at, ..)| format!("at {at} on {author}: ")).unwrap_or_default();
-    format!("{place}{author} writes {} to key {} {fault}", list(&version.items), version.key)
+    let evidence = format!("{author} writes {} to key {} {fault}", list(&version.items), version.key);
+    match fact {
+        Some((at, ..)) => Finding::violated(format!("at {at} on {author}: {evidence}")).on(author).at(*at),
+        None => Finding::violated(evidence),
+    }
 }
 
 pub(super) fn list(items: &[Item]) -> String {

@@ -43,7 +43,7 @@ pub(super) fn judge(run: &RunView<'_, Node>, outcome: &Outcome, timelines: &[Tim
     if !timelines.is_empty() && missed().next().is_none() && timelines.iter().all(|timeline| timeline.done.is_none()) {
         all_honoured = Finding::undecided("the run ended before any obligation was done or missed; raise duration");
     }
-    let each = |rule: &dyn Fn(&Timeline) -> Audited| timelines.iter().try_for_each(rule).into_finding();
+    let each = |rule: &dyn Fn(&Timeline) -> Option<Finding>| timelines.iter().find_map(rule).into_finding();
     let escalations = Finding::stalled_if(missed().try_for_each(|timeline| escalated(timeline, options.grace)).err());
     [
         (HONOURED, all_honoured),
@@ -60,32 +60,32 @@ fn honoured(Timeline { id, due, done, .. }: &Timeline) -> Audited {
     Ok(())
 }
 
-fn done_once(Timeline { id, due, effect_count, .. }: &Timeline) -> Audited {
-    ensure!(*effect_count <= 1, "obligation {id}, due at {due}, took effect {effect_count} times");
-    Ok(())
+fn done_once(Timeline { id, due, last_effect, effect_count, .. }: &Timeline) -> Option<Finding> {
+    if *effect_count <= 1 {
+        return None;
+    }
+    let evidence = format!("obligation {id}, due at {due}, took effect {effect_count} times");
+    Some(match last_effect {
+        Some(at) => Finding::violated(format!("{evidence}, last at {at}")).at(*at),
+        None => Finding::violated(evidence),
+    })
 }
 
-fn never_early(timeline: &Timeline, grace: Nanos) -> Audited {
+fn never_early(timeline: &Timeline, grace: Nanos) -> Option<Finding> {
     let Timeline { id, due, done, escalated, .. } = *timeline;
-    if let Some(at) = done {
-        ensure!(!timeline.clearly_precedes(at, due), "obligation {id} took effect at {at}, but was not due until {due}");
+    if let Some(at) = done.filter(|at| timeline.clearly_precedes(*at, due)) {
+        return Some(Finding::violated(format!("obligation {id} took effect at {at}, but was not due until {due}")).at(at));
     }
-    if let Some(at) = escalated {
-        let deadline = due + grace;
-        ensure!(!timeline.clearly_precedes(at, deadline), "obligation {id} was escalated at {at}, but had time until {deadline}");
-    }
-    Ok(())
+    let at = escalated.filter(|at| timeline.clearly_precedes(*at, due + grace))?;
+    Some(Finding::violated(format!("obligation {id} was escalated at {at}, but had time until {}", due + grace)).at(at))
 }
 
-fn one_worker(timeline: &Timeline, visibility_timeout: Nanos) -> Audited {
-    let Some(&(_, first)) = timeline.assignments.first() else { return Ok(()) };
-    let Some(&(at, second)) = timeline.assignments.iter().find(|(_, worker)| *worker != first) else { return Ok(()) };
+fn one_worker(timeline: &Timeline, visibility_timeout: Nanos) -> Option<Finding> {
+    let &(_, first) = timeline.assignments.first()?;
+    let &(at, second) = timeline.assignments.iter().find(|(_, worker)| *worker != first)?;
     let (id, until) = (timeline.id, timeline.due + visibility_timeout);
-    ensure!(
-        !timeline.clearly_precedes(at, until),
-        "at {at} on {second}: {second} gets obligation {id}, which {first} holds until {until}"
-    );
-    Ok(())
+    let describe = || format!("at {at} on {second}: {second} gets obligation {id}, which {first} holds until {until}");
+    timeline.clearly_precedes(at, until).then(|| Finding::violated(describe()).on(second).at(at))
 }
 
 fn escalated(timeline: &Timeline, grace: Nanos) -> Audited {

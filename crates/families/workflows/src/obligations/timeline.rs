@@ -17,6 +17,7 @@ pub(super) struct Timeline {
     pub assignments: Vec<(Time, NodeId)>,
     /// The time of the first effect that became durable.
     pub done: Option<Time>,
+    pub last_effect: Option<Time>,
     pub effect_count: u32,
     pub escalated: Option<Time>,
     pub is_escalation_received: bool,
@@ -37,7 +38,12 @@ impl Timeline {
                     timelines.insert(id, Timeline::new(id, at, wait.nanos(), run.options.drift_ppm));
                 }
                 (Fact::Assigned { .. }, Some(timeline)) => timeline.assignments.push((at, node)),
-                (Fact::TookEffect { is_repeat: false, .. }, Some(timeline)) => timeline.done = Some(at),
+                (Fact::TookEffect { is_repeat, .. }, Some(timeline)) => {
+                    timeline.last_effect = Some(at);
+                    if !is_repeat {
+                        timeline.done = Some(at);
+                    }
+                }
                 (Fact::Escalated { .. }, Some(timeline)) => timeline.escalated = Some(at),
                 _ => {}
             }
@@ -62,6 +68,7 @@ impl Timeline {
             due: scheduled + wait,
             assignments: Vec::new(),
             done: None,
+            last_effect: None,
             effect_count: 0,
             escalated: None,
             is_escalation_received: false,

@@ -49,9 +49,8 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
     let repeated = repeated.map(|((id, step), count)| format!("step {step} of workflow {} was charged {count} times", id.0));
     let diverged = run.facts.iter().find_map(|(time, node, fact)| {
         let Event::Diverged { workflow, recorded, issued } = fact else { return None };
-        Some(format!(
-            "at {time} on {node}: the replay of workflow {workflow} issues {issued:?} where the history has {recorded:?}"
-        ))
+        let flaw = format!("the replay of workflow {workflow} issues {issued:?} where the history has {recorded:?}");
+        Some(Finding::violated(format!("at {time} on {node}: {flaw}")).on(*node).at(*time))
     });
     let verdicts = [
         (CHARGED_ONCE, repeated.into_finding().unless((!run.options.idempotency_keys).then_some("idempotency-keys is off"))),
