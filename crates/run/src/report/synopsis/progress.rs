@@ -234,8 +234,10 @@ fn describe_operations(outcome: &Outcome) -> Option<Statement> {
     let outage = outcome.headlines.as_ref().and_then(|headlines| headlines.outage);
     let unserved_since = outage.filter(|outage| outage.is_final).map(|outage| outage.from);
     let at = (unanswered_count > 0).then_some(first_unanswered).or(unserved_since).or((ok <= refused).then_some(first_request));
+    // If the family says how the work has ended and no node waits, only the answers are missing, as after a coordinator's restart.
+    let has_settled = outcome.ending.is_some() && outcome.doubts.iter().all(|doubt| doubt.until.is_some());
     let grade = match at {
-        _ if ok + refused + pending_count == 0 && outcome.stopped == StopReason::Quiet => Grade::Failed,
+        _ if ok + refused + pending_count == 0 && outcome.stopped == StopReason::Quiet && !has_settled => Grade::Failed,
         Some(_) => Grade::Limited,
         None => Grade::Held,
     };
