@@ -42,7 +42,9 @@ RARE_FUNCTIONS = [
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     r"quorate_scenario\d+text\d+matrix4file\d+parse_measurements",
     r"quorate_scenario\d+text\d+samples\d+parse_sample_file",
-    r"^_RINv\w{0,40}quorate_scenario4text5cells6source10read_sheet",
+    r"^_RNv\w{0,40}quorate_scenario4text5cells(5dates|4ping)",
+    r"^_RNCINv\w{0,40}quorate_scenario4text5cells6source10read_sheet",
+    r"^_RINv\w{0,40}quorate_scenario4text5cells6source\w*16read_unambiguous",
     # Steering, bills, and lies about fields.
     r"quorate_lab_core\d+steering5steer",
     r"^_RNvM\w{0,40}quorate_engine\d+(record5waits8recorder|base7falsify4liar)",
@@ -67,6 +69,11 @@ RARE_FUNCTIONS = [
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
+    # Random faults, TCP, and given states.
+    r"^_RNvM\w{0,40}quorate_engine6config7nemesis\w*7Nemesis15schedule_around$",
+    r"^_RNv\w{0,40}quorate_engine6config7nemesis(6preset13expand_preset|9triggered\w*7Reactor(5react|12start_branch|6admits))$",
+    r"^_RNvM\w{0,40}quorate_engine7devices7network3tcp\w*9Transport(7proceed|6handle|5write|4land)$",
+    r"^_RNv[MX]\w{0,40}quorate_engine6config5state7initial\w*7Initial(9variables|\w*9PartialEq2eq)$",
     # Recorded runs.
     r"^_RNvM\w{0,40}quorate_engine6config6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]

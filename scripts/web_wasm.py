@@ -113,8 +113,8 @@ class Module:
             span = None
             if kind == FUNCTION_SYMBOL:
                 span = self.bodies[place - imported_functions]
-            # The linker omits the last segment, which has only zeros.
-            elif kind == DATA_SYMBOL and place[0] < len(self._segments):
+            # The linker omits the last segment, which has only zeros. Its own symbols, such as `__heap_base`, have no length.
+            elif kind == DATA_SYMBOL and place[0] < len(self._segments) and place[2] > 0:
                 segment, offset, length = place
                 start = self._segments[segment][1].start + offset
                 span = Span(DATA_SECTION, start, start + length)
