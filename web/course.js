@@ -7,6 +7,8 @@ import { commandFields } from './commands.js';
 const PHASES = ['Predict', 'Run', 'Change', 'Explain'];
 const INLINE = /`([^`]+)`|\*\*(.+?)\*\*|\*(\S.*?)\*|(!)?\[([^\]]*)\]\(([^)]+)\)/g;
 const BLOCK = /^```(\w*)\n(.*?)\n```$|^<details>\s*<summary>(.*?)<\/summary>(.*?)^<\/details>|^(\S.*?)(?=\n\n|\n```|\n?(?!.))/gms;
+/** In an answer, a picture's description takes its place. */
+const PICTURE = /!\[([^\]]*)\]\([^)]+\)/g;
 const LIST_ITEM = /^(?:[-*]|\d+\.) /m;
 
 /** @type {(tag: string, children: (Tree | string)[]) => Tree} */
@@ -47,7 +49,7 @@ function blocks(markdown) {
     if (language === 'text' && found.at(-1)?.tag === 'command') continue;
     if (fields) found.push({ tag: 'command', text, fields });
     else if (code) found.push(tree('pre', [code]));
-    else if (summary) found.push(tree('details', [tree('summary', inline(summary)), ...blocks(hidden)]));
+    else if (summary) found.push(tree('details', [tree('summary', inline(summary)), ...blocks(hidden.replace(PICTURE, '$1.'))]));
     else found.push(prose(other));
   }
   return found.filter(({ children }) => children?.length !== 0);

@@ -23,8 +23,8 @@ export function picture(markup) {
   return copy(new DOMParser().parseFromString(markup, 'image/svg+xml').documentElement);
 }
 
-export function showNotice(text) {
-  fill(byId('notice'), text).hidden = !text;
+export function showNotice(text, button) {
+  fill(byId('notice'), text, button).hidden = !text;
 }
 
 export function announce(text) {

@@ -30,6 +30,9 @@ export function showText(text) {
   fill(byId('highlighted'), lines.map((line) => element('div', colour(line))), rest.length > 0 && element('div', rest.join('\n')));
 }
 
+/** The wrong line that was last brought into sight. Doing that again would take the user away from the line being typed. */
+let revealedLine;
+
 export function showProblems(problems) {
   const source = byId('source');
   const wrongLines = new Set(problems.map(({ line }) => line));
@@ -41,6 +44,10 @@ export function showProblems(problems) {
     source.setSelectionRange(start, start);
     byId('highlighted').children[line - 1]?.scrollIntoView({ block: 'center' });
   };
-  const entry = ({ line, text }) => element('button', { onclick: () => goTo(line) }, element('b', `Line ${line} `), text.replace(/^\S+:\d+:\d+: /, ''));
-  fill(byId('source-problems'), problems.filter(({ line }) => line).slice(0, 3).map(entry));
+  const entry = ({ line, cause }) => element('button', { onclick: () => goTo(line) }, element('b', `Line ${line} `), cause);
+  const located = problems.filter(({ line }) => line);
+  fill(byId('source-problems'), located.slice(0, 3).map(entry));
+  const line = source.checkVisibility() ? located[0]?.line : undefined;
+  if (line !== revealedLine) byId('highlighted').children[line - 1]?.scrollIntoView({ block: 'nearest' });
+  revealedLine = line;
 }

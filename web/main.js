@@ -1,21 +1,21 @@
-// Holds the page's state, which is exactly what its address says, and connects the panel to the results.
+// Holds the page's state, and connects the panel to the results. The address, a link and a pinned run are all made from `snapshot`.
 
-import { readAddress, writeAddress } from './address.js';
+import { writeAddress } from './address.js';
 import { fetchLibrary, watchFiles } from './backend.js';
-import { announce, byId, copyText, element, showNotice, showTabs } from './dom.js';
+import { announce, byId, copyText, element, fill, showNotice, showTabs } from './dom.js';
 import { showProblems, showText } from './editor.js';
+import { StateHistory } from './history.js';
 import { FEATURED, arrange } from './library.js';
 import { DEFAULT_SEED_COUNT, Pane } from './pane.js';
 import { Panel, keyOf } from './panel.js';
 import { openPicker } from './picker.js';
-import { verdictSentence } from './result.js';
+import { statusOf } from './result.js';
+import { keepFocus } from './viewer/focus.js';
 
 const VIEWS = [['overview', 'Overview'], ['diagram', 'Diagram'], ['costs', 'Costs'], ['report', 'Report'], ['seeds', 'Many seeds']];
 const DIGEST_DIGITS = 8;
 const TYPING_PAUSE_MS = 350;
 const SLIDER_PAUSE_MS = 60;
-/** Safari refuses more than 100 changes of the address in ten seconds. */
-const ADDRESS_PAUSE_MS = 150;
 
 const library = await fetchLibrary().then(arrange).catch((error) => {
   showNotice(`The scenarios could not be loaded: ${error.message}`);
@@ -27,7 +27,6 @@ let state;
 let promisedDigest;
 /** Set while a change waits for a pause in typing or sliding. The current result is then out of date. */
 let drawTimer;
-let addressTimer;
 /** The state after the latest intervention, which is taken back if the simulator refuses it. */
 let tentative;
 
@@ -35,19 +34,13 @@ const view = () => (VIEWS.some(([name]) => name === state.view) ? state.view : '
 const hasScenario = ({ scenario, text }) => text !== undefined || library.scenarios.has(scenario);
 const currentReport = () => current.result?.run ?? current.result?.seeds;
 
-async function address() {
-  const digest = drawTimer ? undefined : currentReport()?.digest.slice(0, DIGEST_DIGITS);
-  return `#${await writeAddress({ ...state, digest })}`;
+/** The state, with what the results add to it: the digest, and the views of the viewers. */
+function snapshot() {
+  const digest = drawTimer ? undefined : currentReport()?.digest.slice(0, DIGEST_DIGITS) ?? promisedDigest;
+  return { ...state, digest, viewer: current.viewerView, pin: state.pin && { ...state.pin, viewer: pinned.viewerView } };
 }
 
-function updateAddress() {
-  clearTimeout(addressTimer);
-  const [written, shown] = [state, location.hash];
-  addressTimer = setTimeout(async () => {
-    const fragment = await address();
-    if (written === state && shown === location.hash) history.replaceState(null, '', fragment);
-  }, ADDRESS_PAUSE_MS);
-}
+const stateHistory = new StateHistory(snapshot);
 
 function change(fields, delayMs = 0) {
   state = { ...state, ...fields };
@@ -56,14 +49,38 @@ function change(fields, delayMs = 0) {
   clearTimeout(drawTimer);
   if (delayMs) drawTimer = setTimeout(draw, delayMs);
   else draw();
+  stateHistory.update();
 }
 
 /** Replaces the scenario, with an entry in the browser's history. */
 function navigate(fields) {
-  history.pushState(null, '', location.href);
+  stateHistory.push();
   state = { set: [], pin: state.pin };
   change(fields);
 }
+
+/** A change that takes some of the user's work away. Back, Undo and Ctrl-Z restore it. */
+function discard(notice, fields) {
+  stateHistory.push();
+  change(fields);
+  showNotice(`${notice} `, element('button.small', { id: 'restore', onclick: restore }, 'Undo'));
+}
+
+function restore() {
+  showNotice('');
+  stateHistory.back();
+}
+
+/** The user's file may change, so its text is pinned too. */
+function pin() {
+  const { scenario, text, set, steer, seed, seeds, first, from, until, nodes, past, viewer } = snapshot();
+  const ownText = scenario === library.own ? library.scenarios.get(scenario)?.text : undefined;
+  const digest = drawTimer ? undefined : current.result?.run?.digest.slice(0, DIGEST_DIGITS);
+  change({ pin: { scenario, text: text ?? ownText, set, steer, seed, seeds, first, from, until, nodes, past, digest, viewer } });
+}
+
+/** The fields that open one of many seeds. The set keeps its first seed. */
+const oneOfMany = (seed, { scenario }) => ({ seed, first: scenario.seed, steer: [], digest: undefined });
 
 /** `typedKeys` are short forms of `key` that a link has set. */
 function override(key, value, typedKeys = []) {
@@ -92,6 +109,7 @@ function openLesson(lesson, step) {
 
 const panel = new Panel(library, {
   change,
+  discard,
   override,
   open: openLesson,
   run(fields) {
@@ -108,9 +126,11 @@ function plantedHint({ scenario, run, seeds }) {
   return element('p.hint', 'A bug needs the right faults at the right moment. ', element('button.small', { onclick }, 'Show a run that catches it'));
 }
 
-function caption(label, { request }) {
-  const changes = [request.edited && 'edited text', ...request.set, request.steer.length && 'steered'].filter(Boolean).join(', ');
-  return state.pin && element('p.pane-caption', element('b', label), `${request.scenario ?? 'scenario'}, ${changes || 'unchanged'}`);
+function caption(label, editedText, { request, scenario }) {
+  const seed = scenario?.seed ?? request.seed, seeds = request.seeds ? `${request.seeds} seeds from ${seed}` : `seed ${seed}`;
+  const changes = [request.edited && editedText, ...request.set, request.steer.length && 'steered'];
+  const text = [request.scenario ?? 'scenario', seed && seeds, ...changes].filter(Boolean).join(', ');
+  return state.pin && element('p.pane-caption', { title: text }, element('b', label), text);
 }
 
 let offlineRegistration;
@@ -148,32 +168,38 @@ const current = new Pane(byId('current'), library, {
     }
     if (digest) promisedDigest = undefined;
     showStatus();
-    updateAddress();
+    stateHistory.update();
   },
+  moved: () => stateHistory.update(),
   restart: draw,
   steer,
   undo,
-  openSeed: (seed) => navigate({ ...state, seed, steer: [], view: 'overview' }),
+  openSeed: (seed) => navigate({ ...state, ...oneOfMany(seed, current.result), view: 'overview' }),
   openDiagram: (fields) => change({ ...fields, view: 'diagram' }),
-  caption: (result) => caption('Current', result),
+  caption: (result) => caption('Current', 'edited text', result),
   extras: (result) => ({ isCompared: Boolean(state.pin), hint: plantedHint(result), baseline: pinned.result?.run?.values }),
 });
 
 const pinned = new Pane(byId('pinned'), library, {
-  changed: ({ kind }) => kind === 'run' && current.draw(),
+  changed({ kind, digest }) {
+    if (kind !== 'run') return;
+    if (!digest.startsWith(state.pin.digest ?? '')) showNotice('This is no longer the run that was pinned, because its code or its data files have changed.');
+    current.draw();
+  },
+  moved: () => stateHistory.update(),
   restart: draw,
-  openSeed: (seed) => navigate({ ...state, pin: { ...state.pin, seed, steer: [] }, view: 'overview' }),
+  openSeed: (seed) => navigate({ ...state, pin: { ...state.pin, ...oneOfMany(seed, pinned.result) }, view: 'overview' }),
   openDiagram: (fields) => change({ pin: { ...state.pin, ...fields }, view: 'diagram' }),
-  caption: (result) => caption('Pinned', result),
+  caption: (result) => caption('Pinned', 'pinned text', result),
   extras: () => ({ isCompared: true }),
 });
 
 /** Tells screen readers the verdict, and keeps it in sight on a narrow screen. */
 function showStatus() {
-  const [result, report] = [current.result, currentReport()];
-  const text = report ? verdictSentence(result) : (result?.problems?.problems[0].text ?? result?.crash?.message);
+  const { result } = current, problem = result?.problems?.problems[0].text ?? result?.crash?.message;
+  const { tone, text } = currentReport() ? statusOf(result) : { tone: 'failed', text: problem };
   if (!text && result?.isRunning) return;
-  Object.assign(byId('status'), { hidden: !text, className: report?.verdict ?? 'failed', textContent: text ?? '' });
+  fill(Object.assign(byId('status'), { hidden: !text, className: tone }), element('span', text));
   if (text !== byId('announcement').textContent) announce(text ?? '');
 }
 
@@ -186,25 +212,26 @@ function draw() {
   byId('diagram-fields').hidden = !canRun || view() !== 'diagram';
   byId('seeds-fields').hidden = !canRun || view() !== 'seeds';
   for (const name of ['from', 'until', 'nodes']) byId(name).value = state[name] ?? '';
-  if (state.seed) byId('seed').value = state.seed;
+  const seed = view() === 'seeds' ? state.first ?? state.seed : state.seed;
+  if (seed) byId('seed').value = seed;
   byId('seeds').value = state.seeds ?? DEFAULT_SEED_COUNT;
   byId('past').checked = Boolean(state.past);
   byId('pin').textContent = state.pin ? 'Stop comparing' : 'Compare';
   byId('pinned').hidden = !state.pin;
   if (state.pin) pinned.show(state.pin, view());
   else pinned.clear();
-  if (canRun) current.show(state, view());
+  if (canRun) current.show(state, view(), library.saves);
   else current.clear(element('div.empty.invitation', element('h2', 'Predict first, then run'), 'The result of each run appears here.'));
   showStatus();
-  updateAddress();
+  stateHistory.update();
 }
 
 async function openAddress() {
-  clearTimeout(addressTimer);
   clearTimeout(drawTimer);
   current.clear();
+  pinned.clear();
   let notice;
-  const opened = await readAddress(location.hash).catch(() => {
+  const opened = await stateHistory.read().catch(() => {
     notice = 'The scenario in this link is damaged or too long. Was the link cut off?';
     return { set: [] };
   });
@@ -225,19 +252,19 @@ byId('source').oninput = ({ target: { value } }) => {
   showText(value);
   change({ text: value === library.scenarios.get(state.scenario)?.text ? undefined : value }, TYPING_PAUSE_MS);
 };
-for (const name of ['seed', 'seeds', 'from', 'until', 'nodes']) {
+/** Among many seeds, this is the first. */
+const chooseSeed = (seed) => change({ seed, first: view() === 'seeds' ? undefined : state.first });
+byId('seed').onchange = ({ target }) => chooseSeed(target.value.trim() || undefined);
+for (const name of ['seeds', 'from', 'until', 'nodes']) {
   byId(name).onchange = ({ target }) => change({ [name]: target.value.trim() || undefined });
 }
 byId('past').onchange = ({ target }) => change({ past: target.checked ? 'yes' : undefined });
 byId('next-seed').onclick = () => {
   const number = (id) => BigInt(/^\d+$/.test(byId(id).value) ? byId(id).value : 0);
-  change({ seed: String(BigInt.asUintN(64, number('seed') + (view() === 'seeds' ? number('seeds') : 1n))) });
+  chooseSeed(String(BigInt.asUintN(64, number('seed') + (view() === 'seeds' ? number('seeds') : 1n))));
 };
-byId('pin').onclick = () => {
-  const { scenario, text, set, steer, seed, seeds, from, until, nodes, past } = state;
-  change({ pin: state.pin ? undefined : { scenario, text, set, steer, seed, seeds, from, until, nodes, past } });
-};
-byId('share').onclick = async ({ target }) => copyText(target, new URL(await address(), location.href).href);
+byId('pin').onclick = () => (state.pin ? discard('The pinned run is removed.', { pin: undefined }) : pin());
+byId('share').onclick = async ({ target }) => copyText(target, new URL(`#${await writeAddress(snapshot())}`, location.href).href);
 byId('status').onclick = revealResult;
 byId('to-panel').onclick = () => byId('panel').scrollIntoView();
 byId('open-scenarios').onclick = () => {
@@ -249,14 +276,22 @@ byId('open-lessons').onclick = () => {
   openPicker('Search the lessons', [['Predict, run, change, explain', library.lessons.map(choice)]]);
 };
 byId('widen').onclick = ({ target }) => { target.ariaPressed = byId('main').classList.toggle('widened'); };
-addEventListener('keydown', ({ key, ctrlKey, metaKey, target }) => key === 'z' && (ctrlKey || metaKey) && !target.matches('input, textarea') && undo());
+addEventListener('keydown', (event) => {
+  if (event.key !== 'z' || !(event.ctrlKey || event.metaKey)) return;
+  if (byId('restore')) restore();
+  else if (event.target.matches('input, textarea')) return;
+  else undo();
+  event.preventDefault();
+});
+keepFocus(() => byId('current').querySelector('.stage') ?? document.querySelector(`${byId('toolbar').hidden ? '#panel' : '#view'}-tabs [aria-selected=true]`));
 addEventListener('popstate', openAddress);
 await openAddress();
 watchFiles?.(async () => {
   const before = library.scenarios.get(state.scenario)?.text;
   Object.assign(library, arrange(await fetchLibrary()), { saves: (library.saves ?? 0) + 1 });
-  change({});
-  if (state.text !== undefined && library.scenarios.get(state.scenario)?.text !== before) {
+  const after = library.scenarios.get(state.scenario)?.text;
+  change({ text: state.text === after ? undefined : state.text });
+  if (state.text !== undefined && after !== before) {
     showNotice('The file was saved, but the page runs the text that you edited here. Remove "edited text" to run the file.');
   }
 }).catch(() => showNotice('The command has ended. Start it again, and open its new address.'));

@@ -24,7 +24,11 @@ export class Pane {
   #frame;
   /** The time to which a mark leads, until a viewer is there to show it. */
   #wantedTime;
-  /** The viewer, the result that it shows, and what identifies that run apart from its steering. */
+  /** Identifies the state's single run, apart from its text and its steering. A viewer keeps its view as long as this is the same. */
+  #runKey;
+  /** The view that the address has asked for, with the key of its run, until a viewer is there to show it. */
+  #wantedView;
+  /** The viewer, the result that it shows, and the key of that run. */
   #shown;
   /** These answer the questions about a result. A simulator cancels its previous request, so states have their own. */
   #helpers = [new Simulator(), new Simulator()];
@@ -32,26 +36,37 @@ export class Pane {
     element('button.small', { onclick: () => this.#stop() }, 'Stop'));
   #content = element('div.content');
 
-  /** `events` has `changed(message)`, `restart()`, `openSeed(seed)`, `openDiagram(fields)`, `caption(result)` and `extras(result)`, and may have `steer(intervention)`. */
+  /** `events` has `changed(message)`, `moved()`, `restart()`, `openSeed(seed)`, `openDiagram(fields)`, `caption(result)` and `extras(result)`, and may have `steer(intervention)`. */
   constructor(node, library, events) {
     this.#node = fill(node, this.#activity, this.#content);
     this.#library = library;
     this.#events = events;
   }
 
-  show(state, view) {
+  /** The fields of the viewer's view, also while another tab is open. */
+  get viewerView() {
+    if (!this.#runKey) return undefined;
+    if (this.#shown?.key === this.#runKey) return this.#shown.viewer.view;
+    return this.#wantedView?.key === this.#runKey ? this.#wantedView.view : undefined;
+  }
+
+  /** `saves` counts the changes of the user's files. A pane without it keeps its result when they change. */
+  show(state, view, saves) {
     const { scenario, set, steer = [], seed, from, until, nodes, past } = state;
     const builtIn = this.#library.scenarios.get(scenario);
     const text = state.text ?? builtIn.text;
-    const selection = view === 'seeds' ? { seeds: state.seeds ?? DEFAULT_SEED_COUNT, steer: [] } : { from, until, nodes, past };
-    const request = { scenario, text, edited: state.text !== undefined, set, steer, seed, ...selection, saves: this.#library.saves };
-    const key = JSON.stringify(request);
+    const edited = state.text !== undefined && state.text !== builtIn?.text;
+    const selection = view === 'seeds' ? { seed: state.first ?? seed, seeds: state.seeds ?? DEFAULT_SEED_COUNT, steer: [] } : { from, until, nodes, past };
+    const request = { scenario, text, edited, set, steer, seed, ...selection, saves };
+    const [key, runKey] = [request, { scenario, set, seed, from, until, nodes, past }].map((fields) => JSON.stringify(fields));
+    if (!this.#runKey) this.#wantedView = { key: runKey, view: state.viewer };
+    this.#runKey = runKey;
     this.#view = view;
     this.#omitsSteering = request.steer.length < steer.length;
     if (key === this.#requestKey) return this.#showKnown();
     this.#requestKey = key;
     const known = this.#finished.get(view === 'seeds');
-    if (known?.key === key) {
+    if (known?.keys.includes(key)) {
       this.#simulator.cancel();
       this.result = known.result;
       return this.#showKnown();
@@ -62,7 +77,8 @@ export class Pane {
       else result[message.kind] = message;
       result.isRunning = !result.done && !result.crash;
       // The last run of one seed and the last of many are kept, so that switching views repeats neither.
-      if (result.done) this.#finished.set('seeds' in request, { key, result });
+      // A later request may spell out the scenario's own seed.
+      if (result.done) this.#finished.set('seeds' in request, { keys: [key, JSON.stringify({ ...request, seed: result.scenario?.seed ?? request.seed })], result });
       if (message.kind !== 'seed') this.#events.changed(message);
       this.#frame ??= requestAnimationFrame(() => this.draw());
     };
@@ -89,7 +105,7 @@ export class Pane {
   /** Shows `placeholder` instead of a result. */
   clear(placeholder) {
     this.#simulator.cancel();
-    this.result = this.#requestKey = this.#shown = undefined;
+    this.result = this.#requestKey = this.#runKey = this.#shown = undefined;
     this.#node.dataset.state = 'empty';
     fill(this.#content, placeholder);
   }
@@ -112,7 +128,7 @@ export class Pane {
     this.#node.dataset.state = !result.isRunning ? 'done' : parts ? 'running' : 'stale';
     if (parts) fill(this.#content, this.#events.caption(result), parts);
     if (this.#wantedTime !== undefined && !result.isRunning) {
-      this.#shown?.viewer.reveal(this.#wantedTime);
+      if (this.#shown?.viewer.run.hasMoment(this.#wantedTime)) this.#shown.viewer.reveal(this.#wantedTime);
       this.#wantedTime = undefined;
     }
     const [progress, label] = this.#activity.children;
@@ -128,7 +144,8 @@ export class Pane {
   /** Records another part of the run if the trace lacks this time. */
   #reveal(time) {
     const { isPartial, start, end } = this.result.diagram?.run ?? {}, isMissing = isPartial && (time < start || time > end);
-    if (!isMissing && this.#shown?.viewer.node.isConnected) return this.#shown.viewer.reveal(time);
+    const viewer = this.#shown?.viewer;
+    if (viewer?.node.isConnected && viewer.run.hasMoment(time)) return viewer.reveal(time);
     this.#wantedTime = time;
     this.#events.openDiagram(isMissing ? { from: `${Math.max(Math.floor(time - (end - start) / 10), 0)}ns`, until: undefined } : {});
   }
@@ -142,8 +159,8 @@ export class Pane {
 
   /** After steering or saving, the viewer stays at its moment. */
   #viewer(result) {
-    const { request, scenario, diagram } = result, previous = this.#shown;
-    const key = JSON.stringify({ ...request, steer: null, text: null, edited: null, saves: null });
+    const { request, scenario, diagram } = result, [previous, key] = [this.#shown, this.#runKey];
+    if (previous?.result === result) previous.key = key;
     if (!diagram || previous?.result === result) return previous?.key === key ? previous.viewer.node : undefined;
     // A run that has fallen quiet can still be steered.
     const data = { ...diagram.run, end: diagram.run.isPartial ? diagram.run.end : Math.max(diagram.run.end, scenario.duration - 2) };
@@ -161,12 +178,16 @@ export class Pane {
         bill: (id) => this.#fetchPart(this.#shown.result, String(id)),
         states: (from) => this.#fetchPart(this.#shown.result, 'states', `${from}ns`),
         steer: this.#events.steer && steer,
+        lacks: (time) => this.#reveal(time),
+        moved: this.#events.moved,
       }, times);
       viewer.inspector.controls.request.value = scenario.usualRequest;
       viewer.showsNetwork = previous?.viewer.showsNetwork ?? false;
       viewer.node.classList.add('card');
     }
     this.#shown = { viewer, result, key };
+    if (this.#wantedView?.key === key && this.#wantedView.view) viewer.view = this.#wantedView.view;
+    this.#wantedView = undefined;
     return viewer.node;
   }
 

@@ -15,7 +15,7 @@ export class Panel {
   #lessonKey;
   #state;
 
-  /** `actions` has `change(fields)`, `override(key, value)`, `run(fields)` and `open(lessonName, step)`. */
+  /** `actions` has `change(fields)`, `discard(notice, fields)`, `override(key, value)`, `run(fields)` and `open(lessonName, step)`. */
   constructor(library, actions) {
     this.#library = library;
     this.#actions = actions;
@@ -49,11 +49,16 @@ export class Panel {
     if (!lesson) this.#showHeading(text === undefined ? scenario : `${scenario ?? name}, edited`, summary || name, teaches, text ?? original);
     const suggestions = suggestionsOf(original);
     const suggestion = ({ set, seed, note }) => {
-      const onclick = () => this.#actions.change({ set, seed });
+      const onclick = () => this.#suggest({ set, seed });
       return element('button', { onclick }, note && element('span', note), element('code', set.join('  ')));
     };
     this.#controls.show(scenario, controls, suggestions.length > 0 && element('div.suggestions', element('h2', 'Try this'), suggestions.map(suggestion)));
     showProblems([]);
+  }
+
+  #suggest(fields) {
+    if (this.#state.set.length) this.#actions.discard('The suggestion has replaced your settings.', fields);
+    else this.#actions.change(fields);
   }
 
   /** What a scenario teaches would give away the answer to its task, so it is folded then. */
@@ -76,10 +81,13 @@ export class Panel {
   }
 
   #showChanges({ set, text, steer }, builtIn) {
-    const chip = (label, undo) => element('button', { onclick: undo, 'aria-label': `Undo ${label}`, title: `Undo ${label}` }, element('span', label), '×');
+    const chip = (label, fields) => {
+      const onclick = () => this.#actions.discard(`Removed ${label}.`, fields);
+      return element('button', { onclick, 'aria-label': `Remove ${label}`, title: `Remove ${label}` }, element('span', label), '×');
+    };
     fill(byId('changes'),
-      builtIn && text !== undefined && chip('edited text', () => this.#actions.change({ text: undefined })),
-      steer?.length > 0 && chip('all steering', () => this.#actions.change({ steer: [] })),
-      set.map((override) => chip(override, () => this.#actions.override(keyOf(override), undefined))));
+      builtIn && text !== undefined && chip('edited text', { text: undefined }),
+      steer?.length > 0 && chip('all steering', { steer: [] }),
+      set.map((override) => chip(override, { set: set.filter((other) => keyOf(other) !== keyOf(override)) })));
   }
 }

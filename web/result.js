@@ -11,9 +11,14 @@ export function problemsBox(heading, problems, note) {
   return element('div.problems', element('h2', heading), problems.map(({ text }) => element('pre', text)), note && element('p', note));
 }
 
-export function verdictSentence({ run, seeds }) {
-  const { verdict, overview } = run ?? seeds;
-  return `${capitalise(verdict)}: ${overview.reason}${run ? `. Progress: ${run.synopsis.progress.text}` : ''}`;
+/** The result in one line, which may be cut off. So if the scenario holds although the system is in trouble, the trouble comes first. */
+export function statusOf({ run, seeds }) {
+  const { verdict, overview } = run ?? seeds, text = `${capitalise(verdict)}: ${overview.reason}`;
+  if (!run) return { tone: verdict, text };
+  const { safety, progress } = run.synopsis;
+  const [trouble] = ['failed', 'limited'].flatMap((grade) => [safety, progress].filter((statement) => statement.grade === grade));
+  if (verdict !== 'held' || !trouble) return { tone: verdict, text: `${text}. Progress: ${progress.text}` };
+  return { tone: trouble.grade === 'failed' ? 'failed' : 'undecided', text: `${trouble === safety ? 'Safety' : 'Progress'}: ${trouble.text}. ${text}` };
 }
 
 /** It has the same rows before and after steering, so that nothing below it moves. */
@@ -49,8 +54,8 @@ export function resultParts(result, view, { openSeed, hint, baseline, isCompared
   };
   const { command, digest } = run ?? seeds;
   const warnings = scenario.warnings.map((warning) => element('p.hint', warning));
-  const save = scenario.file && saveButton(`Save ${scenario.file}`, scenario.file, () => fetchPart('file'));
-  return [hint, warnings, views[view](), commandCard((view === 'diagram' && diagram?.command) || command, digest, save)];
+  const save = saveButton(`Save ${scenario.file}`, scenario.file, () => fetchPart('file'));
+  return [hint, warnings, views[view](), commandCard((view === 'diagram' && diagram?.command) || command, digest, save, scenario.needsFile)];
 }
 
 const report = ({ report: text }) => element('pre.card.report', { tabindex: 0, role: 'region', 'aria-label': 'Report' }, text);
@@ -89,9 +94,9 @@ function section({ heading, parts }) {
   return element('section.card.section', { tabindex: 0, 'aria-label': heading }, element('h3', heading), parts.map(part));
 }
 
-function commandCard(command, digest, save) {
+function commandCard(command, digest, save, needsFile) {
   return element('div.card.command',
-    element('p', 'The same run in a terminal', element('span.digest', `digest ${digest}`)),
+    element('p', `The same run in a terminal${needsFile ? ', once you have saved the file' : ''}`, element('span.digest', `digest ${digest}`)),
     element('div',
       element('code', command),
       save,

@@ -116,7 +116,7 @@ await test('links', async () => {
   assert.equal(await shared.inputValue('#seed'), '18446744073709551615');
   assert.equal(await shared.textContent('#view-tabs [aria-selected=true]'), 'Costs');
   assert.equal(await digestOf(shared, '#pinned'), golden.get('gossip/push'));
-  const [download] = await Promise.all([shared.waitForEvent('download'), shared.getByText(/^Save .*toml$/).click()]);
+  const [download] = await Promise.all([shared.waitForEvent('download'), shared.locator('#current').getByText(/^Save .*toml$/).click()]);
   await download.saveAs(`${scratch}/${download.suggestedFilename()}`);
   assert.equal(nativeDigest(await commandOf(shared)), await digestOf(shared));
 

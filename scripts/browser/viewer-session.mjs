@@ -26,26 +26,41 @@ export async function serve(...words) {
   return String(address).trim();
 }
 
+/** The folder of a built playground. Tests of `playground` then use that page, with its WebAssembly, and not the command's. */
+export const site = process.env.PLAYGROUND;
+
+/** @type {() => Promise<string>} The address of a playground with only the built-in scenarios. */
+export async function playground() {
+  if (!site) return serve();
+  const server = spawn('python3', ['-u', '-m', 'http.server', '--bind', '127.0.0.1', '--directory', site, '0'], { stdio: ['ignore', 'pipe', 'ignore'] });
+  servers.push(server);
+  const [greeting] = await once(server.stdout, 'data');
+  return String(greeting).match(/http:[^)]+/)?.[0] ?? assert.fail(String(greeting));
+}
+
 /** @param {Page} page */
 export async function drawn(page) {
-  await page.waitForFunction(() => !document.querySelector('#current:not([data-state=done])'));
+  await page.waitForFunction(() => !document.querySelector('.pane:not([hidden], [data-state=done], [data-state=empty]:has(.invitation))'));
   for (let frame = 0; frame < 3; frame++) await page.evaluate(() => new Promise(requestAnimationFrame));
 }
 
 /** @type {(address: string, options?: BrowserContextOptions) => Promise<Page>} */
 export async function open(address, options) {
-  const page = await browser.newPage({ viewport: { width: 1440, height: 1000 }, ...options });
+  const page = await browser.newPage({ viewport: { width: 1440, height: 1000 }, serviceWorkers: site ? 'block' : 'allow', ...options });
   page.setDefaultTimeout(120_000);
-  page.on('console', (message) => complaints.push(message.text()));
+  page.on('console', (message) => /registration blocked/.test(message.text()) || complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(error.stack || error.message));
   await page.goto(address);
   await drawn(page);
   return page;
 }
 
-/** @type {(name: string, line: string) => string} Runs a command that writes a page, and returns the page's address. */
+/** @type {(line: string) => import('node:child_process').SpawnSyncReturns<string>} Runs a command line as a page has printed it. */
+export const shell = (line) => spawnSync('bash', ['-c', `quorate() { "$0" "$@"; }; ${line}`, quorate], { cwd: folder, encoding: 'utf8', maxBuffer: 1 << 28 });
+
+/** @type {(name: string, line: string | string[]) => string} Runs a command that writes a page, and returns the page's address. */
 export function write(name, line) {
-  command(...line.split(' '), '--out', `${name}.html`);
+  command(...Array.isArray(line) ? line : line.split(' '), '--out', `${name}.html`);
   return pathToFileURL(`${folder}/${name}.html`).href;
 }
 

@@ -37,6 +37,7 @@ fn run(host: &dyn Host, request: &Request, emit: &mut dyn FnMut(Value)) -> Resul
             "warnings": scenario.warnings(),
             "controls": controls::controls(&scenario, seed),
             "file": scenario.file_to_save(),
+            "needsFile": scenario.known_name().is_none(),
             "style": quorate_lab_core::figures::dark_page_css("figures"),
         }));
     }

@@ -24,4 +24,5 @@ mod many_seeds;
 mod one_seed;
 pub mod pictures;
 pub mod request;
+mod saving;
 pub mod scenario;

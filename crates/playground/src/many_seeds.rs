@@ -6,9 +6,16 @@ use crate::scenario::{Problems, Scenario};
 use quorate_lab_core::figures::RunData;
 use quorate_run::report::text::{KeyMetric, Style, format_value};
 use quorate_run::run::diagnosis::DiagnosisTally;
-use quorate_run::run::{PhaseProbe, ReportDetail, RunSummary, Verify, run_seed_with_detail};
-use quorate_scenario::expect::{RunResults, StoppingRule};
+use quorate_run::run::{PhaseProbe, ReportDetail, RunReport, RunSummary, Verify, run_seed_with_detail};
+use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
 use serde_json::{Value, json};
+
+/// A run fails only what it alone refutes, so that no run has failed in a set that holds. Rates and pooled latencies belong to the set.
+fn verdict_among_many(report: &RunReport<'_>) -> VerdictStatus {
+    let claims = report.plan.expectations.iter().map(|expectation| &expectation.claim);
+    let extremes = claims.filter(|claim| !claim.is_over_seeds() && !claim.pools_latencies() && claim.event_rate().is_none());
+    extremes.map(|claim| claim.judge_run(report)).fold(report.verdict_without_statistics(), Ord::max)
+}
 
 // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
 #[inline(never)]
@@ -24,9 +31,8 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
         let drawn = probe.plan_for(seed);
         let report = run_seed_with_detail(&drawn, seed, Verify::IfExpected, ReportDetail::Metrics);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
-        let result = probe.row(&report);
-        emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
-        results.push(result);
+        emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": verdict_among_many(&report).name() }));
+        results.push(probe.row(&report));
         diagnoses.add(DiagnosisTally::of(&report));
         figure_data.push(RunData::of(&report));
         operation_count += report.outcome.operations.len();

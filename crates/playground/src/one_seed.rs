@@ -1,7 +1,8 @@
 //! Runs one seed, and then traces it for the diagram.
 
 use crate::changes::changes;
-use crate::pictures::{bill_json, describe_run, synopsis_json, viewed_run};
+use crate::pictures::{bill_json, describe_run, synopsis_json, viewed_run, viewed_selection};
+use crate::saving::text_to_save;
 use crate::scenario::{Problems, Scenario};
 use quorate_engine::Time;
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -97,7 +98,11 @@ fn record(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Trace, Prob
     let nodes = request.nodes(plan.nodes)?;
     let selection = match request.time_range()? {
         Some((from, until)) => TraceSelection { from, until, nodes, ..TraceSelection::default() },
-        None => selection_around(&report.outcome, nodes, scenario.steering.as_ref().map(|steering| steering.at)),
+        None => match &scenario.steering {
+            Some(steering) => selection_around(&report.outcome, nodes, Some(steering.at)),
+            None if request.part() == Some("svg") => selection_around(&report.outcome, nodes, None),
+            None => viewed_selection(report, nodes),
+        },
     };
     let periods = Vec::from_iter(request.states_from()?.map(|from| (from, Time::NEVER)));
     let mut trace = trace_periods(plan, seed, selection, periods).map_err(|failure| scenario.locate(seed, &failure))?;
@@ -123,7 +128,7 @@ fn draw_diagram(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Value
 pub(crate) fn part(scenario: &Scenario<'_>, seed: u64, part: &str) -> Result<Value, Problems> {
     let (plan, locate) = (&*scenario.plan.for_seed(seed), |failure| scenario.locate(seed, &failure));
     Ok(match part {
-        "file" => scenario.text_to_save().into(),
+        "file" => text_to_save(scenario, seed).into(),
         "svg" | "states" => {
             let report = run_seed(plan, seed, Verify::IfExpected).map_err(locate)?;
             let (trace, run_info) = (record(scenario, &report)?, describe_run(plan, &report));

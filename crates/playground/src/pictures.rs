@@ -1,17 +1,18 @@
 //! What the pictures of the playground and of the command need both from a run's report and from its trace.
 
-use quorate_engine::NodeId;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_engine::{NodeId, NodeSet};
 use quorate_lab_core::figures::run_data::draw_with_operation_names;
 use quorate_lab_core::figures::{Chart, RunGroup};
 use quorate_lab_core::why::bill::BilledRun;
-use quorate_run::report::synopsis::{Statement, Synopsis};
+use quorate_run::report::synopsis::{Statement, Synopsis, ViolationPlace, violation_places};
 use quorate_run::run::{RunReport, trace_seed};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::plan::Plan;
 use quorate_trace::RunInfo;
 use quorate_trace::diagram::operations::describe_exchange;
+use quorate_trace::excerpt::selection_around;
 use quorate_trace::viewer::viewer_data;
 use serde_json::{Value, json};
 
@@ -19,12 +20,28 @@ use serde_json::{Value, json};
 const LINKS_MAX: u32 = 1_000;
 const TOPOLOGIES_MAX: usize = 50;
 
-/// The viewer's data, with the topology, the transport and the roles that only the report knows.
+/// What to record for the viewer. Of a long run, that is the period of its violation, also if only the history shows it.
+pub fn viewed_selection(report: &RunReport<'_>, nodes: Option<NodeSet>) -> TraceSelection {
+    let outcome = &report.outcome;
+    let first = violation_places(report).first().map(|place| place.at);
+    selection_around(outcome, nodes, first.filter(|at| outcome.violations.is_empty() && *at < outcome.ended))
+}
+
+/// The viewer's data, with the topology, the transport, and the roles and violations that only the report knows.
 pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> Value {
     let mut data = viewer_data(trace, run_info);
     for lane in data["lanes"].as_array_mut().into_iter().flatten().filter(|lane| lane["role"].is_null()) {
         let role = lane["node"].as_u64().and_then(|node| report.outcome.implied_roles.role_of(NodeId(node as u32)));
         lane["role"] = role.into();
+    }
+    let violations = data["violations"].as_array_mut().expect("the viewer's data lists the violations");
+    for ViolationPlace { check, at, node } in violation_places(report) {
+        if violations.iter().all(|recorded| recorded["check"] != check) {
+            let failure = run_info.failures.iter().find(|(name, _)| name == check);
+            let evidence = failure.and_then(|(_, evidence)| evidence.lines().next()).map(one_line);
+            let node = node.map(|node| node.0);
+            violations.push(json!({ "check": check, "at": at.0, "node": node, "step": null, "evidence": evidence }));
+        }
     }
     data["topologies"] = topologies(&report.outcome).into();
     if report.plan.network.has_tcp() {

@@ -66,8 +66,15 @@ impl Request {
         self.field("text").unwrap_or_default()
     }
 
+    /// The same request for another text.
+    pub(crate) fn with_text(&self, text: &str) -> Request {
+        let mut fields = self.0.clone();
+        fields["text"] = text.into();
+        Request(fields)
+    }
+
     /// The scenario's name, if the command knows the same text by this name.
-    pub(crate) fn unedited_name(&self) -> Option<&str> {
+    pub fn unedited_name(&self) -> Option<&str> {
         self.scenario().filter(|_| self.0["edited"] != true)
     }
 

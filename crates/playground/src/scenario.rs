@@ -2,10 +2,9 @@
 
 use crate::request::Request;
 use quorate_engine::Time;
-use quorate_lab_core::shrink::concise::concise_toml;
 use quorate_lab_core::steering::steer;
 use quorate_run::run::RunFailure;
-use quorate_scenario::escape::shell_quoted;
+use quorate_scenario::escape::{one_line, shell_quoted};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::{self, Errors, Files, Origin, Override, Source, line_column};
 use serde_json::{Value, json};
@@ -26,7 +25,7 @@ pub enum Refusal {
     Other(String),
 }
 
-/// Errors for the page: each has its `text`, and a `line` if it lies in the scenario.
+/// Errors for the page: each has its `text`, and if it lies in the scenario a `line` and the `cause` to show there.
 pub(crate) struct Problems(pub(crate) Vec<Value>);
 
 impl Problems {
@@ -42,7 +41,9 @@ impl Problems {
             let alone = Errors { source: errors.source.clone(), problems: vec![problem.clone()], unlisted };
             let span = problem.span.as_ref().filter(|_| problem.origin == Origin::File);
             let line = span.map(|span| line_column(source.bytes, span.start).0);
-            json!({ "text": alone.plain(source, files).trim_end(), "line": line })
+            let cause =
+                if problem.path.is_empty() { problem.message.clone() } else { format!("{}: {}", problem.path, problem.message) };
+            json!({ "text": alone.plain(source, files).trim_end(), "line": line, "cause": one_line(&cause) })
         });
         Problems(problems.collect())
     }
@@ -78,6 +79,11 @@ impl<'r> Scenario<'r> {
         self.host.parse(self.request, overrides).ok()
     }
 
+    /// Another text in the place of the request's, without overrides.
+    pub(crate) fn parse_text(&self, text: &str) -> Option<Plan> {
+        self.host.parse(&self.request.with_text(text), &[]).ok()
+    }
+
     pub(crate) fn steer(&mut self, seed: u64) -> Result<(), Problems> {
         let interventions = self.request.interventions()?;
         if !interventions.is_empty() {
@@ -109,36 +115,31 @@ impl<'r> Scenario<'r> {
         }
     }
 
-    /// The name of the file that [`Scenario::command`] needs, unless the command has the scenario already.
-    pub(crate) fn file_to_save(&self) -> Option<String> {
-        match self.request.unedited_name() {
-            _ if self.request.is_steered() => Some(format!("{}-steered.toml", self.plan.name)),
-            Some(_) => None,
-            None => Some(format!("{}.toml", self.plan.name)),
-        }
+    /// The name by which the command finds this scenario, unless it must be saved first.
+    pub(crate) fn known_name(&self) -> Option<&str> {
+        self.request.unedited_name().filter(|_| !self.request.is_steered())
     }
 
-    pub(crate) fn text_to_save(&self) -> String {
-        if self.is_saved_resolved() { concise_toml(&self.plan) } else { self.request.text().to_string() }
+    /// A file that [`Scenario::command`] needs has a name of its own, so that the command cannot run the original by mistake.
+    pub(crate) fn file_to_save(&self) -> String {
+        let suffix = match (self.request.scenario(), self.known_name()) {
+            _ if self.request.is_steered() => "-steered",
+            (Some(_), None) => "-edited",
+            _ => "",
+        };
+        format!("{}{suffix}.toml", self.plan.name)
     }
 
-    /// The command line for the same scenario, seed and overrides.
+    /// The command line for the same scenario, seed and overrides. A saved file includes the overrides.
     pub(crate) fn command(&self, subcommand: &str, seed: u64) -> String {
-        let file = self.file_to_save().or(self.request.unedited_name().map(String::from)).unwrap_or_default();
+        let file = self.known_name().map_or_else(|| self.file_to_save(), String::from);
         let mut command = format!("{} {subcommand} {} --seed {seed}", self.host.program(), shell_quoted(&file));
-        if !self.is_saved_resolved() {
+        if self.known_name().is_some() {
             command.extend(
                 self.overrides.iter().map(|set| format!(" --set {}", shell_quoted(&format!("{}={}", set.key, set.value)))),
             );
         }
         command.extend(self.plan.protocol.has_outside_code.then_some(" --allow-programs"));
         command
-    }
-
-    /// An edited scenario that names files would not find them in the folder of downloads. It is saved in resolved form, which
-    /// includes their contents and the overrides.
-    fn is_saved_resolved(&self) -> bool {
-        let names_files = || text::required_files(&self.request.source(), &self.overrides).is_ok_and(|files| !files.is_empty());
-        self.request.is_steered() || self.file_to_save().is_some() && (self.plan.protocol.has_outside_code || names_files())
     }
 }

@@ -15,7 +15,7 @@ macro_rules! viewer_files {
 }
 
 /// The name and the text of each file of the viewer. A module follows those that it imports.
-pub const VIEWER_FILES: [(&str, &str); 17] = viewer_files!(
+pub const VIEWER_FILES: [(&str, &str); 19] = viewer_files!(
     "viewer.css",
     "elements.js",
     "time.js",
@@ -31,6 +31,8 @@ pub const VIEWER_FILES: [(&str, &str); 17] = viewer_files!(
     "node-controls.js",
     "inspector.js",
     "gestures.js",
+    "focus.js",
+    "view.js",
     "viewer.js",
     "standalone.js"
 );

@@ -1,7 +1,7 @@
 // Draws one window of a scene as a space-time diagram. The selection has a layer of its own, so that a step redraws little.
 
 import { shape } from './elements.js';
-import { Labels, placesBeside, widthOf } from './labels.js';
+import { LINE_HEIGHT, Labels, placesBeside, widthOf, wrap } from './labels.js';
 import { separates } from './run.js';
 import { STATUS_TYPES } from './scene.js';
 import { clamp, formatTime } from './time.js';
@@ -26,11 +26,11 @@ export const cross = (x, y, size) => segment([x - size, y - size, x + size, y + 
 export const thinned = (items, count) => items.filter((_, index) => index % Math.ceil(items.length / count) === 0);
 
 /** @type {(kind: Kind, line: Box, message?: Partial<Message>, size?: number, lead?: Box) => Element} `lead` precedes `line`. */
-export function arrow({ colour, dashes, isHollow, isOpen }, line, { loss, isCopy } = {}, size = 9, lead = undefined) {
+export function arrow({ colour, dashes, isHollow, isOpen }, line, { loss, isCopy, isFaint } = {}, size = 9, lead = undefined) {
   const [x1, y1, x, y] = line, length = Math.hypot(x - x1, y - y1) || 1;
   const [dx, dy] = [((x - x1) / length) * size, ((y - y1) / length) * size];
   const head = `M${x - dx - 0.42 * dy} ${y - dy + 0.42 * dx}L${x} ${y}L${x - dx + 0.42 * dy} ${y - dy - 0.42 * dx}${isOpen ? '' : 'z'}`;
-  return shape('g.arrow', { color: colour },
+  return shape(isFaint ? 'g.arrow.faint' : 'g.arrow', { color: colour },
     shape('path', { d: (lead ? segment(lead) : '') + segment(line), 'stroke-dasharray': isCopy ? '1 3' : dashes }),
     shape(loss || isOpen ? 'path' : isHollow ? 'path.hollow' : 'path.solid', { d: loss ? cross(x, y, size / 2) : head }));
 }
@@ -64,16 +64,17 @@ export class Diagram {
     const messages = scene.messages.filter((message) => message.sender.at <= this.until && scene.endOf(message) >= this.from);
     const arrows = thinned(messages, ARROWS_MAX).map((message) => ({ message, ...this.#legsOf(message) }));
     this.note = arrows.length < messages.length ? `${arrows.length} of ${messages.length} messages are drawn; zoom in to see all.` : '';
+    this.hasFaintArrows = messages.some(({ isFaint }) => isFaint);
     const legs = arrows.flatMap(({ message, line, lead }) => (lead ? [lead, line] : [line]).map((leg) => ({ message, line: leg })));
     this.#targets.push(...legs);
     if (arrows.length <= LABELLED_MAX) this.labels.lines.push(...legs.map(({ line }) => line));
     // Labels get their places in this order.
-    const [axis, marks, operations] = [this.#axis(), this.#marks(), this.#operations()];
+    const [axis, violations, marks, operations] = [this.#axis(), this.#violations(), this.#marks(), this.#operations()];
     const [roles, partitions, stalls, lines] = [this.#roles(), this.#partitions(), this.#stalls(), this.#lines()];
     if (arrows.length <= LABELLED_MAX && this.gap >= 36) this.#labelMessages(legs);
     const isDense = this.gap < 20 || arrows.length > LABELLED_MAX;
     const drawn = shape(isDense ? 'g.dense' : 'g', arrows.map(({ message, line, lead }) => arrow(message.kind, line, message, isDense ? 4.5 : 9, lead)));
-    this.shapes = [shape('g', axis, roles, partitions, stalls, lines, drawn, operations, marks), this.#names()];
+    this.shapes = [shape('g', axis, roles, partitions, stalls, lines, drawn, operations, marks, violations), this.#names()];
   }
 
   /** @param {number} time */
@@ -222,12 +223,49 @@ export class Diagram {
   #operations() {
     const bars = this.#bars(this.scene.operations);
     return thinned(bars, ARROWS_MAX).map((bar) => {
-      const { x, width, node, colour, text, from, hasLabel } = bar, y = this.y(node) - Math.min(this.gap * 0.25, 13);
+      const { x, width, node, colour, from, hasLabel } = bar, y = this.y(node) - Math.min(this.gap * 0.25, 13);
       this.#targets.push({ operation: bar, line: [x, y, x + width, y] });
       if (width > 20 && this.labels.lines.length < 3 * LABELLED_MAX) this.labels.lines.push([x, y, x + width, y], [x, y, x + width, y]);
-      if (hasLabel && bars.length <= 30) this.#labelBar(text, bar, [y - 6, y - 20, y + 32]);
+      if (hasLabel && bars.length <= 30) this.#labelOperation(bar, y, bars.filter((other) => other.node === node));
       const start = from >= this.from && bars.length <= LABELLED_MAX ? `M${x - 5} ${y - 2}h10l-5 9z` : '';
-      return shape('path.operation', { d: `M${x} ${y - 2}h${width}v4h${-width}z${start}`, fill: colour });
+      return shape('path.operation', { d: `M${x} ${y - 2}h${width}v4h${-width}z${start}`, fill: colour, 'data-operation': bar.id });
+    });
+  }
+
+  /**
+   * A label touches its own bar, stays within its lane, and lies along no other bar that can be seen there. Otherwise it is left out.
+   * @param {Operation & { x: number, width: number }} bar
+   * @param {number} y
+   * @param {(typeof bar)[]} ofLane In the order of drawing.
+   */
+  #labelOperation(bar, y, ofLane) {
+    const { x, width, node } = bar, own = ofLane.indexOf(bar), line = this.y(node), room = this.right - 2 - this.left;
+    /** @type {(left: number, right: number) => boolean} */
+    const isAtBar = (left, right) => left <= x + width + 10 && x - 10 <= right && ofLane.every((other, index) => {
+      const [first, last] = [Math.max(left, other.x), Math.min(right, other.x + other.width)];
+      return index === own || first >= last || (index < own && x <= first && last <= x + width);
+    });
+    const forms = [1, 0.6, 0.42].map((share) => wrap(bar.text, Math.min(share * widthOf([bar.text]) + 1, room)));
+    for (const rows of [...forms, [bar.briefText]]) {
+      const [length, height] = [widthOf(rows), LINE_HEIGHT * rows.length];
+      const inside = Array.from({ length: clamp(width / 40, 1, 12) }, (_, index) => x + 9 + 40 * index);
+      const wanted = [...inside, x, x + (width - length) / 2, x + width - length, x - length - 9];
+      const starts = wanted.map((start) => clamp(start, this.left, this.left + room - length)).filter((start) => isAtBar(start, start + length));
+      const [fitsAbove, fitsBelow] = [y - 3 - height >= line - this.gap, 6 + height <= this.gap / 2];
+      const baselines = [...fitsAbove ? [y + 8 - height] : [], ...fitsBelow ? [line + 17] : []];
+      if (this.labels.add(rows, baselines.flatMap((baseline) => starts.map((start) => [start, baseline])), { tone: 'of-operation' })) return;
+    }
+  }
+
+  #violations() {
+    const { run, laneOf } = this.scene, baselines = [28, 13, TOP + 12, TOP + 26, TOP + 40];
+    return run.violations.filter(({ at }) => this.from <= at && at <= this.until && run.hasMoment(at)).map(({ check, at, node }) => {
+      const [x, text] = [this.x(at), `${check} is violated here`];
+      const beside = baselines.flatMap((baseline) => [[x + 4, baseline], [x - 4 - widthOf([text]), baseline]]);
+      // Only a label that begins or ends at its line tells two close lines apart.
+      if (!this.labels.add([text], beside, { tone: 'alarm', isFixed: true })) this.labels.add([text], beside, { tone: 'alarm' });
+      return [node !== null && laneOf.has(node) && shape('circle.fault', { cx: x, cy: this.y(node), r: 10 }),
+        shape('path.failure', { d: segment([x, 2, x, this.bottom]) })];
     });
   }
 
@@ -235,7 +273,7 @@ export class Diagram {
     const { run: { data }, steps, steeredAt } = this.scene, facts = new Map(data.facts), size = clamp(this.gap / 10, 2, 6);
     const shown = steps.filter(({ at }) => this.from <= at && at <= this.until), isSparse = shown.length <= 400 && this.gap > 20;
     /** @type {(step: Step) => number} */
-    const rank = ({ index, type, node }) => [node < 0 || STATUS_TYPES.includes(type), facts.has(index), index === data.failure].lastIndexOf(true);
+    const rank = ({ index, type, node }) => [node < 0 || STATUS_TYPES.includes(type), facts.has(index)].lastIndexOf(true);
     const marked = shown.filter((step) => isSparse || rank(step) >= 0).sort((one, other) => rank(other) - rank(one));
     const marks = marked.slice(0, ARROWS_MAX).map((step, position) => {
       const [x, y, fact] = [this.x(step.at), this.y(step.node), facts.get(step.index)];
@@ -247,10 +285,6 @@ export class Diagram {
       }
       this.#targets.push({ step, line: [x, y, x, y] });
       if (fact) label(fact, [y - 11, y + 22, y - 25]);
-      if (step.index === data.failure) {
-        label(`${data.failedCheck ?? 'a check'} is violated here`, [28, 13], 'alarm');
-        return [shape('circle.fault', { cx: x, cy: y, r: 10 }), shape('path.failure', { d: segment([x, TOP - 14, x, this.bottom]) })];
-      }
       // Further to the left, `restart` would seem to belong to the crash before it.
       if (STATUS_TYPES.includes(step.type) && this.gap > 20 && position < 40) {
         this.labels.add([step.type], [[x - 6, y + 19], [x - 6, y - 10]], { tone: step.type === 'crash' ? 'alarm' : '' });

@@ -5,12 +5,22 @@ import { clamp } from './time.js';
 
 /** @typedef {number[]} Box Left, top, right and bottom; of a line, its two ends. */
 
-const LINE_HEIGHT = 14;
+export const LINE_HEIGHT = 14;
 const ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement('canvas').getContext('2d'));
 ruler.font = '12px Helvetica, Arial, sans-serif';
 
 /** @type {(rows: string[]) => number} */
 export const widthOf = (rows) => Math.max(...rows.map((row) => ruler.measureText(row).width));
+
+/** @type {(text: string, width: number) => string[]} Breaks between words. */
+export function wrap(text, width) {
+  const [first, ...words] = text.split(' '), rows = [first];
+  for (const word of words) {
+    if (widthOf([`${rows.at(-1)} ${word}`]) > width) rows.push(word);
+    else rows[rows.length - 1] += ` ${word}`;
+  }
+  return rows;
+}
 
 /** @type {(line: Box, box: Box) => boolean} Liang-Barsky clipping. */
 function crosses(line, box) {
@@ -65,7 +75,7 @@ export class Labels {
     for (const [rank, [wanted, baseline]] of places.entries()) {
       if (rank >= lowestCost) break;
       const x = clamp(wanted, left, right - width), box = [x, baseline - 11, x + width, baseline - 11 + LINE_HEIGHT * rows.length];
-      if ((isFixed && x !== wanted) || box[1] < top || box[3] > bottom) continue;
+      if ((isFixed && x !== wanted) || box[2] > right + 1 || box[1] < top || box[3] > bottom) continue;
       if (this.#boxes.some((other) => box[0] < other[2] + 6 && other[0] < box[2] + 6 && box[1] < other[3] && other[1] < box[3])) continue;
       const surroundings = [box[0] - 14, box[1], box[2] + 14, box[3]];
       if (rivals && (this.lines.some((line) => crosses(line, box)) || rivals.some((line) => crosses(line, surroundings)))) continue;

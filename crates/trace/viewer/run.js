@@ -6,9 +6,11 @@ import { countBefore } from './time.js';
  * @typedef {{ from: number, until: number }} Period
  * @typedef {{ node: number, name: string, role: string | null }} Lane
  * @typedef {{ name: string, colour: string, textColour: string, dashes: string | null, isHollow: boolean, isOpen: boolean }} Kind
- * @typedef {Period & { id: number, node: number, colour: string, text: string, hasLabel: boolean }} Operation Its stay at one node.
+ * @typedef {Period & { id: number, node: number, colour: string, text: string, briefText: string, hasLabel: boolean }} Operation Its stay at one node.
  * @typedef {Period & { text: string, sides: number[][], isOneWay: boolean }} Partition
  * @typedef {Period & { sender: number, receiver: number }} Stall A TCP connection gets no acknowledgement.
+ * @typedef {{ check: string, at: number, node: number | null, step: Step | undefined, evidence?: string | null }} Violation
+ *   It has `evidence` unless the sentence of its step does.
  * @typedef {{ text: string, path: [node: number, time: number][][] }} Bill
  *
  * @typedef {object} Recording The states during some periods, or with none from the start.
@@ -31,8 +33,7 @@ import { countBefore } from './time.js';
  * @property {Kind[]} kinds
  * @property {Period & { operations: number[] | null }} opening What the SVG diagram shows.
  * @property {[step: number, label: string][]} facts
- * @property {number | null} failure A step.
- * @property {string | null} failedCheck
+ * @property {(Omit<Violation, 'step'> & { step: number | null })[]} violations One for each check. The page opens at the first.
  * @property {Partition[]} partitions
  * @property {Operation[]} operations
  * @property {(Period & { node: number, text: string, role: string })[]} roles
@@ -46,6 +47,7 @@ import { countBefore } from './time.js';
  * @property {Recording[]} recordings
  * @property {string[]} texts
  * @property {Record<number, Bill>} [bills]
+ * @property {string | null} [whyCommand] With `--operation`, it prints any bill.
  * @property {{ from: number, links: number[][] }[]} [topologies] None for a full mesh.
  * @property {import('./marks.js').Synopsis} [synopsis]
  *
@@ -53,7 +55,6 @@ import { countBefore } from './time.js';
  * @property {number} index
  * @property {number} at
  * @property {number} node
- * @property {number} event The index of its first event in the trace.
  * @property {string} type
  * @property {string} text
  * @property {string} log Lines of standard error, or the label of a fault.
@@ -75,6 +76,7 @@ import { countBefore } from './time.js';
  * @property {string} content
  * @property {boolean} isCopy
  * @property {boolean} isOpening
+ * @property {boolean} isFaint It changes no state.
  * @property {boolean} isStalled Whether it waits in a stalled connection at some time.
  * @property {boolean} isPending Whether it is in its connection when the run ends, so that `endAt` is no arrival.
  *
@@ -130,15 +132,20 @@ export class Run {
     this.roleNames = [...new Set(data.roles.map(({ role }) => role))];
     let at = 0;
     /** @type {Step[]} */
-    this.steps = rowsOf(data.steps, 8).map(([elapsed, node, event, type, text, log, operation, isTold], index) => ({
-      index, at: at += elapsed, node, event, type: texts[type], text: texts[text], log: texts[log], operation,
+    this.steps = rowsOf(data.steps, 7).map(([elapsed, node, type, text, log, operation, isTold], index) => ({
+      index, at: at += elapsed, node, type: texts[type], text: texts[text], log: texts[log], operation,
       isTold: isTold === 1, changesState: false, input: undefined, sent: [],
     }));
     /** @type {Message[]} */
-    this.messages = rowsOf(data.messages, 11).map(([sender, receiver, from, to, flight, kind, loss, fields, content, isCopy, isOpening]) => ({
+    this.messages = rowsOf(data.messages, 12).map(([sender, receiver, from, to, flight, kind, loss, fields, content, isCopy, isOpening, isFaint]) => ({
       sender: this.steps[sender], receiver: this.steps[receiver], from, to, endAt: this.steps[sender].at + flight, kind: data.kinds[kind],
       loss: texts[loss], fields: texts[fields], content: texts[content], isCopy: isCopy === 1, isOpening: isOpening === 1,
-      isStalled: false, isPending: false,
+      isFaint: isFaint === 1, isStalled: false, isPending: false,
+    }));
+    /** @type {Violation[]} */
+    this.violations = data.violations.map((violation) => ({
+      ...violation,
+      step: this.steps[violation.step ?? -1] ?? this.steps.findLast((step) => step.at === violation.at && step.node === violation.node),
     }));
     for (const index of data.stalledMessages ?? []) this.messages[index].isStalled = true;
     for (const index of data.pendingMessages ?? []) this.messages[index].isPending = true;
@@ -221,6 +228,12 @@ export class Run {
   /** @type {(cursor: Cursor, group: number) => boolean} */
   isRecorded({ time }, group) {
     return Boolean(this.#histories(time, group));
+  }
+
+  /** @param {number} time A partial trace lacks some. */
+  hasMoment(time) {
+    const { start, end, isPartial } = this.data;
+    return !isPartial || (start <= time && time <= end);
   }
 
   /** @param {number} time */

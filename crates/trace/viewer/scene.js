@@ -25,7 +25,7 @@ export class Scene {
    * @param {Filters} filters
    */
   constructor(run, { isSelective, shortensIdle, nodes, hidden, steeredAt }) {
-    const { opening, typicalDelay, failure, facts, roles, start, end } = run.data;
+    const { opening, typicalDelay, facts, roles, start, end } = run.data;
     this.run = run;
     this.steeredAt = steeredAt;
     this.lanes = chooseLanes(run, nodes);
@@ -47,7 +47,7 @@ export class Scene {
       && (!isSelective || !isCrowded || until < opening.from || from > opening.until || (opening.operations?.includes(id) ?? true)));
 
     const ends = new Set(this.messages.flatMap(({ sender, receiver }) => [sender.index, receiver?.index]));
-    const marked = new Set([failure, ...facts.map(([step]) => step)]);
+    const marked = new Set([...run.violations.map(({ step }) => step?.index), ...facts.map(([step]) => step)]);
     /** @type {(step: Step) => boolean} */
     const isVisible = (step) => ends.has(step.index) || marked.has(step.index) || STATUS_TYPES.includes(step.type)
       || steeredAt.includes(step.at) || (matters(step) && !hidden.has(step.input?.kind.name ?? ''));
@@ -55,7 +55,8 @@ export class Scene {
     // A message that is lost at its sender needs room too.
     /** @type {(message: Message) => number} */
     this.endOf = ({ loss, endAt, sender }) => (loss && endAt === sender.at ? endAt + typicalDelay : endAt);
-    const times = [opening.from, opening.until, ...this.steps.map(({ at }) => at), ...this.messages.map(this.endOf), ...roles.map(({ from }) => from)];
+    const moments = [...this.steps, ...run.violations].map(({ at }) => at);
+    const times = [opening.from, opening.until, ...moments, ...this.messages.map(this.endOf), ...roles.map(({ from }) => from)];
     const limit = shortensIdle ? Math.max(typicalDelay, 1) : Infinity;
     this.scale = new TimeScale([start, Math.max(end, start + 1), ...times.filter((time) => start < time && time < end)], limit);
   }

@@ -22,11 +22,26 @@ export class Search {
   #found = [];
   #index = -1;
 
-  /** @param {(step: Step) => void} select */
-  constructor(select) {
+  /**
+   * @param {(step: Step) => void} select
+   * @param {() => void} typed
+   */
+  constructor(select, typed) {
     this.select = select;
-    this.field.oninput = () => this.#find();
+    this.field.oninput = () => {
+      this.#find();
+      typed();
+    };
     this.field.addEventListener('keydown', ({ key, shiftKey }) => key === 'Enter' && this.#go(shiftKey ? -1 : 1));
+  }
+
+  get words() {
+    return this.field.value;
+  }
+
+  set words(text) {
+    this.field.value = text;
+    this.#find();
   }
 
   /** @param {Run} run */

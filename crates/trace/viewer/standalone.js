@@ -1,46 +1,54 @@
 // Starts the viewer in a page of `trace` or `report`, and keeps its view in the address.
 
 import { element, fill } from './elements.js';
+import { keepFocus } from './focus.js';
 import { synopsisRows } from './marks.js';
 import { Viewer } from './viewer.js';
 
+/** Safari refuses more than 100 changes of the address in ten seconds. */
+const ADDRESS_PAUSE_MS = 150;
+
 /** @type {import('./run.js').RunData} */
 const embedded = JSON.parse(document.getElementById('data')?.textContent ?? '');
+const remark = element('p', { role: 'status' });
 let addressTimer = 0;
+/** The address may also name a part of a report, which only a new view replaces. */
+let addressedView = '';
+
+/** @param {number} id */
+function missingBill(id) {
+  const remedy = embedded.whyCommand ? ` This command prints it:\n${embedded.whyCommand} --operation ${id}` : '';
+  return { text: `This page has no bill of operation ${id}.${remedy}`, path: [] };
+}
 
 const viewer = new Viewer(embedded, {
-  bill: async (id) => embedded.bills?.[id] ?? { text: `This page has no bill of operation ${id}; quorate why --operation ${id} prints it.`, path: [] },
+  bill: async (id) => embedded.bills?.[id] ?? missingBill(id),
+  lacks(time) {
+    fill(remark, `This page lacks that moment; trace the run with --from ${Math.floor(time / 1e6)}ms.`).scrollIntoView({ block: 'nearest' });
+  },
   moved() {
     clearTimeout(addressTimer);
-    // A report that is reloaded untouched opens at its top again.
-    if (viewer.node.contains(document.activeElement)) addressTimer = setTimeout(writeView, 150);
+    addressTimer = setTimeout(storeView, ADDRESS_PAUSE_MS);
   },
 });
 
-function writeView() {
-  const { period: [from, to], cursor: { step, time }, filters: { hidden, nodes, shortensIdle, isSelective } } = viewer;
-  const fields = { from, to, event: step?.event ?? '', at: step ? '' : time, hide: [...hidden], nodes, silence: shortensIdle ? '' : 'whole', messages: isSelective ? '' : 'all', view: viewer.showsNetwork ? 'network' : '' };
-  const given = Object.entries(fields).map(([name, value]) => [name, String(value)]).filter(([, value]) => value);
-  history.replaceState(null, '', `#${new URLSearchParams(given)}`);
+function storeView() {
+  if (viewer.view === addressedView) return;
+  addressedView = viewer.view;
+  history.replaceState(null, '', `#${addressedView}`);
+  fill(remark);
 }
 
-function readView() {
-  const { from, to, event, at, hide, nodes = '', silence, messages, view } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+function openView() {
   if (!location.hash.includes('=')) return;
-  viewer.filter({ nodes, hidden: new Set(hide?.split(',')), shortensIdle: silence !== 'whole', isSelective: messages !== 'all' });
-  viewer.showsNetwork = view === 'network';
-  const step = viewer.run.steps.findLast((one) => one.event <= Number(event));
-  if (step) viewer.select(step);
-  else if (Number(at) >= 0) viewer.goTo(Number(at));
-  if (Number(to) > Number(from)) viewer.period = [Number(from), Number(to)];
+  viewer.view = location.hash.slice(1);
+  addressedView = viewer.view;
   viewer.node.scrollIntoView({ block: 'nearest' });
 }
 
-const remark = element('p', { role: 'status' });
-/** @param {number} time */
-const revealMoment = (time) => fill(remark, !viewer.reveal(time) && `This page lacks that moment; trace the run with --from ${Math.floor(time / 1e6)}ms.`);
-
-document.getElementById('viewer')?.append(element('div.marks', embedded.synopsis && synopsisRows(embedded.synopsis, revealMoment), remark), viewer.node);
-addEventListener('hashchange', readView);
-readView();
+const marks = embedded.synopsis && synopsisRows(embedded.synopsis, (time) => viewer.reveal(time));
+document.getElementById('viewer')?.append(element('div.marks', marks, remark), viewer.node);
+keepFocus(() => viewer.stage);
+addEventListener('hashchange', openView);
+openView();
 if (document.body.classList.contains('trace')) viewer.stage.focus({ preventScroll: true });

@@ -10,14 +10,16 @@ import { Scene } from './scene.js';
 import { Search } from './search.js';
 import { ALIGNED_LANES_MAX, stateTable } from './states.js';
 import { clamp, countBefore, formatTime, parseTime } from './time.js';
+import { readView, writeView } from './view.js';
 
-/** @import { Bill, Cursor, Message, Operation, RunData, Step } from './run.js' */
+/** @import { Bill, Cursor, Message, RunData, Step, Violation } from './run.js' */
 /**
  * @typedef {object} Host
  * @property {(operation: number) => Promise<Bill>} bill
  * @property {(from: number) => Promise<import('./run.js').Recording>} [states] For a time that the budget of the trace did not reach.
  * @property {import('./inspector.js').Steer} [steer]
- * @property {() => void} [moved] Called after the cursor, the window or a filter has changed.
+ * @property {(time: number) => void} lacks Called for a moment that the trace does not have.
+ * @property {() => void} moved Called whenever `view` may have changed.
  */
 
 const PLAY_INTERVAL_MS = 600;
@@ -27,11 +29,9 @@ const FLIGHT_MS = 900;
 const SMALL_RUN_STEPS = 400;
 /** The room below the picture, for the buttons, the step's sentence and its first messages. */
 const INSPECTOR_HEIGHT = 130;
+const STATES_HEADING_HEIGHT = 34;
 const PICTURE_HEIGHT_MIN = 230;
 const SLIDER_POSITIONS = 10_000;
-/** A diagram that is narrower than the SVG opens with only a part of its period, unless a typical message keeps this many pixels. */
-const FULL_WIDTH = 840;
-const DELAY_WIDTH = 14;
 const HELP = '← → step · ↑ ↓ other node · Space play · n network · + − or Ctrl and wheel zoom · drag to move · / search';
 
 export class Viewer {
@@ -40,7 +40,10 @@ export class Viewer {
   /** @type {import('./scene.js').Filters} */
   filters = { isSelective: true, shortensIdle: true, nodes: '', hidden: new Set(), steeredAt: [] };
   #window = [0, 1];
-  #isFresh = true;
+  /** The view that needs no address. It belongs to the first run. */
+  #openingView = '';
+  /** The nodes of the lanes, in the order that the run has by itself. */
+  #ownOrder = '';
   #selectedNode = 0;
   /** @type {Diagram | undefined} */
   #diagram;
@@ -54,6 +57,7 @@ export class Viewer {
   #message;
   /** @type {Bill | undefined} */
   #bill;
+  #billedOperation = NaN;
   #isPlaying = false;
   #stepTimer = 0;
   #statesTimer = 0;
@@ -68,15 +72,16 @@ export class Viewer {
   #play = button('Play', () => this.#setPlaying(!this.#isPlaying));
   #viewSwitch = button('Network', () => { this.showsNetwork = !this.showsNetwork; });
   #zoomButtons = [button('−', () => this.#zoom(1.6), 'Zoom out'), button('+', () => this.#zoom(0.6), 'Zoom in'), button('Whole run', () => this.#zoom(Infinity))];
-  #failure = button('Violation', () => this.#open());
+  #failure = button('Violation', () => this.#returnToViolation());
   #slider = input('Position in the run', { type: 'range', max: SLIDER_POSITIONS });
   #time = input('Time', { size: 10 });
   #position = element('output');
+  #violationRow = element('div.row.violations');
   #filterRow = element('div.row.filters');
   #note = element('p.note');
   #billText = element('pre', { tabindex: 0, role: 'region', 'aria-label': 'Bill' });
-  #billBox = element('div.bill', { hidden: true }, button('Close the bill', () => this.#setBill(undefined)), this.#billText);
-  #search = new Search((step) => this.select(step));
+  #billBox = element('div.bill', { hidden: true }, button('Close the bill', () => this.#closeBill()), this.#billText);
+  #search = new Search((step) => this.select(step), () => this.host.moved());
 
   /**
    * @param {RunData} data
@@ -86,18 +91,19 @@ export class Viewer {
     this.host = host;
     this.filters.steeredAt = steeredAt;
     this.scene = new Scene(new Run(data), this.filters);
-    this.inspector = new Inspector({ steer: host.steer, selectNode: (node) => this.#selectNode(node), showBill: (operation) => this.#showBill(operation) });
+    this.inspector = new Inspector({ steer: host.steer, selectNode: (node) => this.#selectNode(node), showBill: ({ id }) => this.#showBill(id) });
     // With steering, the first screen has no room for the search.
     const finders = [this.#search.field, this.#failure];
     const details = host.steer ? [this.inspector.node, this.#billBox, element('div.row', finders), this.#search.node] : [this.#search.node, this.inspector.node, this.#billBox];
     this.node = element('div.viewer', { onkeydown: (/** @type {KeyboardEvent} */ event) => this.#press(event) },
       element('div.row.transport', button('←', () => this.#step(-1), 'Previous step'), this.#play, button('→', () => this.#step(1), 'Next step'),
         this.#slider, this.#time, this.#position, this.#zoomButtons, this.#viewSwitch, !host.steer && finders),
-      element('div.board', this.stage, this.#states), details, this.#filterRow, this.#note);
+      element('div.board', this.stage, this.#states), details, this.#violationRow, this.#filterRow, this.#note);
     this.#viewSwitch.ariaPressed = 'false';
     this.#listen();
-    this.#adopt();
+    this.#adopt(data);
     this.#open();
+    this.#openingView = this.view;
   }
 
   get run() {
@@ -116,23 +122,49 @@ export class Viewer {
     this.#draw();
   }
 
+  /** All that the reader has chosen, as the fields of an address. Empty for the view in which the run opens. */
+  get view() {
+    const { cursor: { time, step }, run: { messages, data: { lanes } }, filters, showsNetwork } = this, order = lanes.map(({ node }) => node);
+    const text = writeView({
+      period: this.#period, time, step: step?.index ?? NaN, node: this.#selectedNode, message: this.#message ? messages.indexOf(this.#message) : NaN,
+      bill: this.#billedOperation, search: this.#search.words, showsNetwork, order: String(order) === this.#ownOrder ? [] : order, filters,
+    });
+    return text === this.#openingView ? '' : text;
+  }
+
+  /** The text may come from another run, so whatever this one lacks is ignored. */
+  set view(text) {
+    const { period, time, step, node, message, bill, search, showsNetwork, order, filters } = readView(text), { steps, messages, data } = this.run;
+    if (order.length) data.lanes = data.lanes.toSorted((one, other) => order.indexOf(one.node) - order.indexOf(other.node));
+    this.filter(filters);
+    this.#showFilters();
+    this.showsNetwork = showsNetwork;
+    this.#search.words = search;
+    if (steps[step]?.at === time) this.select(steps[step]);
+    else if (time >= 0) this.goTo(time);
+    this.#choose({ node: data.lanes.find((lane) => lane.node === node)?.node, message: messages[message] });
+    if (period[1] > period[0]) this.#period = period;
+    if (bill >= 0) this.#showBill(bill);
+    else this.#closeBill();
+  }
+
   /** The times at the edges of the window. */
-  get period() {
+  get #period() {
     return this.#window.map((place) => this.scene.scale.time(place));
   }
 
-  set period(times) {
-    this.#isFresh = false;
+  set #period(times) {
     this.#setWindow(times.map((time) => this.scene.scale.place(time)));
   }
 
   /** @type {(data: RunData, steeredAt: number[], time?: number) => void} Shows another future of the same run, from the same moment. */
   replace(data, steeredAt, time = this.cursor.time) {
-    const [[from], [first, last], { step }, node] = [this.period, this.#window, this.cursor, this.#selectedNode];
+    const [[from], [first, last], { step }, node] = [this.#period, this.#window, this.cursor, this.#selectedNode];
     const delaysInSight = (last - first) / (this.run.data.typicalDelay || 1);
     this.filters.steeredAt = steeredAt;
     this.scene = new Scene(new Run(withLookOf(data, this.run.data)), this.filters);
-    this.#adopt();
+    this.#openingView = '';
+    this.#adopt(data);
     const same = this.run.steps[step?.index ?? -1], { scale } = this.scene;
     this.cursor = same?.at === time && same.node === step?.node ? { ...this.cursor, step: same } : this.run.cursorAt(clamp(time, data.start, data.end));
     // At least half of the window shows the new future.
@@ -144,10 +176,10 @@ export class Viewer {
 
   /** @param {Partial<import('./scene.js').Filters>} changes */
   filter(changes) {
-    const { period } = this;
+    const period = this.#period;
     this.scene = new Scene(this.run, Object.assign(this.filters, changes));
     if (!this.#filterRow.contains(document.activeElement)) this.#showFilters();
-    this.period = period;
+    this.#period = period;
     this.#showDetails();
   }
 
@@ -162,21 +194,26 @@ export class Viewer {
     this.#moveTo(this.run.cursorAt(clamp(time, this.run.data.start, this.run.data.end)));
   }
 
-  /** @param {number} time The moment of a mark. Returns whether the trace has it. */
-  reveal(time) {
-    const { start, end, failure, isPartial } = this.run.data, violation = this.run.steps[failure ?? -1];
-    if (isPartial && (time < start || time > end)) return false;
+  /** @type {(time: number, violation?: Violation) => void} Goes to the moment of a mark, from where the keys go on. */
+  reveal(time, violation = this.run.violations.find(({ at }) => at === time)) {
+    if (!this.run.hasMoment(time)) return this.host.lacks(time);
     this.#setPlaying(false);
-    if (violation?.at === time) this.select(violation);
+    if (violation?.step) this.select(violation.step);
     else this.goTo(time);
-    return true;
+    this.stage.focus({ preventScroll: true });
+    this.stage.scrollIntoView({ block: 'nearest' });
   }
 
-  #adopt() {
+  /** @param {RunData} data As it came, in its own order of lanes. */
+  #adopt(data) {
+    const { violations } = this.run;
+    this.#ownOrder = String(data.lanes.map(({ node }) => node));
     this.#message = this.#network = this.#diagram = undefined;
     this.#setPlaying(false);
-    this.#setBill(undefined);
-    this.#failure.hidden = this.run.data.failure === null;
+    this.#closeBill();
+    this.#failure.hidden = !violations.length;
+    this.#violationRow.hidden = violations.length < 2;
+    fill(this.#violationRow, 'Violated:', violations.map((one) => button(`${one.check} at ${formatTime(one.at, 4)}`, () => this.reveal(one.at, one))));
     this.#states.classList.toggle('bare', !this.run.hasState);
     this.inspector.open(this.run);
     this.#search.open(this.run);
@@ -184,13 +221,20 @@ export class Viewer {
   }
 
   #open() {
-    const { opening, failure, lanes, start, isPartial } = this.run.data, { steps } = this.scene;
-    const from = failure === null && !isPartial && steps.length <= SMALL_RUN_STEPS ? start : opening.from;
+    const { opening, lanes, start, end, isPartial } = this.run.data, { steps } = this.scene;
+    const violation = this.run.violations.find(({ at }) => this.run.hasMoment(at));
+    const from = !violation && !isPartial && steps.length <= SMALL_RUN_STEPS ? start : opening.from;
     this.#selectedNode = Math.min(...lanes.map(({ node }) => node));
-    this.#setWindow([from, opening.until].map((time) => this.scene.scale.place(time)));
-    const first = this.run.steps[failure ?? -1] ?? steps.find(({ at }) => at >= (this.filters.steeredAt.at(-1) ?? from));
+    this.#period = [from, opening.until];
+    const first = violation ? violation.step : steps.find(({ at }) => at >= (this.filters.steeredAt.at(-1) ?? from));
     if (first) this.select(first);
-    else this.#moveTo(this.run.cursorAt(from));
+    else this.#moveTo(this.run.cursorAt(clamp(violation?.at ?? from, start, end)));
+  }
+
+  #returnToViolation() {
+    this.#open();
+    const [first] = this.run.violations;
+    if (first) this.reveal(first.at, first);
   }
 
   /** @type {(cursor: Cursor, message?: Message) => void} */
@@ -275,16 +319,16 @@ export class Viewer {
     this.#states.classList.toggle('level', scene.lanes.length <= ALIGNED_LANES_MAX && gap >= (this.run.hasLogs ? 38 : 18));
     fill(this.#picture, this.#diagram?.shapes);
     fill(this.#labels, this.#diagram?.labels.shapes);
-    const [from, until] = this.period;
+    const [from, until] = this.#period;
     const [all, shown] = [this.run, this.scene].map(({ steps }) => countBefore(steps, ({ at }) => at <= until) - countBefore(steps, ({ at }) => at < from));
     const limits = [this.#diagram?.note, all > shown && `The filters hide ${all - shown} of the ${all} steps of this period.`, isPartial && `The trace covers ${formatTime(start, 4)} to ${formatTime(end, 4)}.`].filter(Boolean).join(' ');
-    fill(this.#note, limits && element('b', `${limits} `), HELP);
+    fill(this.#note, limits && element('b', `${limits} `), this.#diagram?.hasFaintArrows && 'Faint messages change no state. ', HELP);
     this.#drawSelection();
   }
 
   #drawSelection() {
     fill(this.#overlay, this.#network?.draw(this.cursor, this.#selectedNode, this.#message), this.#diagram?.selection(this.cursor, this.#message, this.#bill));
-    if (this.#diagram ?? this.#network) this.host.moved?.();
+    if (this.#diagram ?? this.#network) this.host.moved();
   }
 
   #showClock() {
@@ -294,7 +338,7 @@ export class Viewer {
   }
 
   #showDetails() {
-    const { scene, cursor } = this, hadFocus = this.node.contains(document.activeElement);
+    const { scene, cursor } = this;
     const remedy = this.host.states ? 'Reading the states…' : `This page lacks the states at this time; trace the run with --from ${Math.floor(cursor.time / 1e6)}ms.`;
     fill(this.#states, !this.run.isRecorded(cursor, GROUP.declared) ? element('p.empty', remedy)
       : stateTable(scene, cursor, this.#selectedNode, this.#states.clientWidth || 400, (node) => this.#selectNode(node)));
@@ -306,7 +350,6 @@ export class Viewer {
     fill(this.#position, `step ${countBefore(scene.steps, ({ index }) => index <= cursor.index)} of ${scene.steps.length}`);
     this.inspector.show(this.run, cursor, this.#selectedNode, this.#message);
     this.#search.follow(cursor.index);
-    if (hadFocus && !this.node.contains(document.activeElement)) this.stage.focus({ preventScroll: true });
   }
 
   async #fetchStates() {
@@ -340,14 +383,20 @@ export class Viewer {
       input('Lanes', { value: nodes, size: 16, placeholder: 'nodes, as in 0,3-5', oninput: ({ target }) => this.filter({ nodes: target.value }) }));
   }
 
-  /** @param {Operation} operation */
-  async #showBill({ id }) {
+  /** @param {number} id Of an operation. */
+  async #showBill(id) {
+    this.#billedOperation = id;
     const pending = { text: `Finding the critical path of operation ${id}…`, path: [] };
     this.#setBill(pending);
     const bill = await this.host.bill(id).catch(({ message }) => ({ text: message, path: [] }));
     if (this.#bill !== pending) return;
     this.#setBill(bill);
     this.#billBox.scrollIntoView({ block: 'nearest' });
+  }
+
+  #closeBill() {
+    this.#billedOperation = NaN;
+    this.#setBill(undefined);
   }
 
   /** @param {Bill | undefined} bill */
@@ -381,7 +430,7 @@ export class Viewer {
         if (this.#network) return this.#choose(this.#network.targetAt(x, y));
         const { message, step = message?.sender, operation } = this.#diagram?.targetAt(x, y) ?? {};
         if (step) return this.select(step, message);
-        if (operation) return this.#showBill(operation);
+        if (operation) return this.#showBill(operation.id);
         if (x > (this.#diagram?.left ?? 0)) this.goTo(this.scene.scale.time(placeAt(x)));
         this.#selectNode(this.#diagram?.nodeAt(y) ?? this.#selectedNode);
       },
@@ -397,15 +446,15 @@ export class Viewer {
     const width = this.stage.clientWidth;
     let { top } = this.stage.getBoundingClientRect();
     for (let parent = this.node.parentElement; parent; parent = parent.parentElement) top += parent.scrollTop;
-    const room = innerHeight - (top > 0.6 * innerHeight ? 50 : top) - INSPECTOR_HEIGHT;
+    const areStatesBelow = this.#states.offsetLeft === this.stage.offsetLeft;
+    const statesHeight = areStatesBelow ? (this.run.hasLogs ? 38 : 20) * this.run.data.lanes.length + STATES_HEADING_HEIGHT : 0;
+    const room = innerHeight - (top > 0.6 * innerHeight ? 50 : top) - INSPECTOR_HEIGHT - statesHeight;
     const height = Math.floor(clamp(room, PICTURE_HEIGHT_MIN, fullHeight(this.run.data.lanes.length)));
     if (!width || (width === this.#size[0] && height === this.#size[1])) return;
     this.#size = [width, height];
     this.#network = undefined;
     this.node.style.setProperty('--picture', `${height}px`);
-    const neededWidth = (DELAY_WIDTH * (this.#window[1] - this.#window[0])) / (this.run.data.typicalDelay || 1);
-    this.#zoom(this.#isFresh ? Math.min(width / Math.min(neededWidth, FULL_WIDTH), 1) : 1);
-    this.#isFresh = false;
+    this.#draw();
     this.#showDetails();
   }
 
@@ -418,10 +467,11 @@ export class Viewer {
     const actions = {
       ArrowRight: () => this.#step(1), ArrowLeft: () => this.#step(-1), ArrowDown: () => changeLane(1), ArrowUp: () => changeLane(-1),
       Home: () => steps.length && this.select(steps[0]), End: () => steps.length && this.select(steps[steps.length - 1]),
-      '+': () => this.#zoom(0.6), '=': () => this.#zoom(0.6), '-': () => this.#zoom(1.6), 0: () => this.#zoom(Infinity), v: () => this.#open(),
-      n: () => this.#viewSwitch.click(), '/': () => this.#search.field.focus(), Escape: () => this.#setBill(undefined), ' ': () => this.#setPlaying(!this.#isPlaying),
+      '+': () => this.#zoom(0.6), '=': () => this.#zoom(0.6), '-': () => this.#zoom(1.6), 0: () => this.#zoom(Infinity), v: () => this.#returnToViolation(),
+      n: () => this.#viewSwitch.click(), '/': () => this.#search.field.focus(), Escape: () => this.#closeBill(), ' ': () => this.#setPlaying(!this.#isPlaying),
     };
-    const listens = target === this.stage || target === this.#slider || (target instanceof HTMLButtonElement && key !== ' ');
+    const listens = target === this.stage || target === this.#slider || (target instanceof HTMLButtonElement && key !== ' ')
+      || (key === 'Escape' && target !== this.#search.field);
     if (!listens || event.ctrlKey || event.metaKey || event.altKey || !actions[key]) return;
     event.preventDefault();
     actions[key]();

@@ -124,7 +124,7 @@ fn a_saved_scenario_needs_neither_data_files_nor_overrides() {
         "[network]\ntopology = { edge-list = { file = \"../data/five.edges\" } }\nrouting = \"fewest-hops\"",
     );
     let messages = ask_edited(&with_file, json!({ "set": ["network.loss=0.1"] }));
-    assert_eq!(messages[1]["command"], "quorate run small.toml --seed 1");
+    assert_eq!(messages[1]["command"], "quorate run small-edited.toml --seed 1");
     let file = ask_edited(&with_file, json!({ "set": ["network.loss=0.1"], "part": "file" }));
     let saved = ask_edited(file[0]["content"].as_str().unwrap(), json!({ "files": {} }));
     assert_eq!(saved[1]["digest"], messages[1]["digest"]);
@@ -135,7 +135,7 @@ fn histograms_count_every_seed_and_name_the_extremes() {
     let messages = ask_edited(SMALL, json!({ "seed": "5", "seeds": "30" }));
     assert_eq!(kinds(&messages).iter().filter(|kind| **kind == "seed").count(), 30);
     let summary = messages.last().unwrap();
-    assert_eq!(summary["command"], "quorate run small.toml --seed 5 --seeds 30");
+    assert_eq!(summary["command"], "quorate run small-edited.toml --seed 5 --seeds 30");
     let metrics = summary["metrics"].as_array().unwrap();
     assert!(metrics.iter().any(|metric| metric["histogram"]["bins"].as_array().unwrap().len() > 1));
     for metric in sample(2, metrics) {
@@ -154,9 +154,9 @@ fn handlers(messages: &[Value]) -> Vec<(u64, u64, &Value)> {
     let (run, mut at) = (&messages[2]["run"], 0);
     let handler = |row: &[Value]| {
         at += row[0].as_u64().unwrap();
-        Some((at, row[1].as_u64()?, &run["texts"][row[4].as_u64()? as usize]))
+        Some((at, row[1].as_u64()?, &run["texts"][row[3].as_u64()? as usize]))
     };
-    run["steps"].as_array().unwrap().chunks(8).filter_map(handler).collect()
+    run["steps"].as_array().unwrap().chunks(7).filter_map(handler).collect()
 }
 
 #[test]
@@ -290,4 +290,62 @@ fn safety_has_its_reason_and_its_moment() {
     );
     assert_eq!(at, Some(6_003_000_000));
     check_mark("safety", "order/mutex-handover", &["faults=[{at='1ms',partition.isolate=1}]"], "not-judged");
+}
+
+#[test]
+fn a_commit_that_has_recovered_is_not_stuck() {
+    for scenario in ["commit/coordinator-steps", "commit/heuristic"] {
+        check_mark("progress", scenario, &[], "limited");
+    }
+}
+
+#[test]
+fn a_violation_is_where_its_evidence_says() {
+    for (scenario, set, check, (unit, nanos)) in [
+        ("commit/partition", "variant=unilateral-abort", "atomic-agreement", ("s", 1e9)),
+        ("museum/cache-stampede", "variant=stampede", "one-fetch", ("ms", 1e6)),
+    ] {
+        let messages = ask(scenario, json!({ "set": [set], "seed": "1" }));
+        let (safety, first) = (&messages[1]["synopsis"]["safety"], &messages[2]["run"]["violations"][0]);
+        assert_eq!((&first["check"], &first["at"]), (&json!(check), &safety["at"]));
+        let at = first["at"].as_f64().unwrap() / nanos;
+        assert!(safety["text"].as_str().unwrap().starts_with(&format!("{check} is violated: at {at}{unit}")), "{safety}");
+    }
+}
+
+#[test]
+fn a_saved_file_keeps_its_comments_and_needs_no_flags() {
+    let text = format!(
+        "{}[expect]\nfew = 'messages.total <= 1 if unchanged'\n# Mine.\n",
+        SMALL.replace("nodes = 5", "nodes = 5 # Few.")
+    );
+    for (set, keeps_comments) in [
+        (&[][..], true),
+        (&["nodes=7", "network.loss=0.1", "duration=8s", "protocol.gossip.fanout=2"], true),
+        (&["network.latency={uniform=['1ms','9ms']}"], true),
+        (&["fanout=2"], false),
+    ] {
+        let shown = &ask_edited(&text, json!({ "set": set, "seed": "7" }))[1];
+        let file = ask_edited(&text, json!({ "set": set, "seed": "7", "part": "file" }));
+        let file = file[0]["content"].as_str().unwrap();
+        let saved = &ask_edited(file, json!({}))[1];
+        assert_eq!((&saved["digest"], &saved["verdict"]), (&shown["digest"], &shown["verdict"]), "{file}");
+        assert_eq!(file.contains("# Few.") && file.contains("# Mine."), keeps_comments, "{file}");
+    }
+}
+
+#[test]
+fn a_seed_fails_only_what_it_alone_refutes() {
+    let clients = "[[workload.clients]]\nat = '1s'\nuntil = '1500ms'\nrate = '20/s'\n";
+    for (claim, fails_seeds) in [
+        ("p50(messages.total) <= 1", false),
+        ("rate(messages.total <= 1) >= 50%", false),
+        ("p50(op.latency) >= 1h", false),
+        ("max(messages.total) <= 1", true),
+        ("messages.total <= 1", true),
+    ] {
+        let messages = ask_edited(&format!("{SMALL}{clients}[expect]\nx = '{claim}'\n"), json!({ "seeds": "2" }));
+        assert_eq!(kinds(&messages), ["scenario", "seed", "seed", "seeds"], "{}", messages[0]);
+        assert_eq!(messages[1]["verdict"] == "failed", fails_seeds, "{claim}");
+    }
 }

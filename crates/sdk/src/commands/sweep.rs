@@ -43,6 +43,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let has_same_hash = manifest.plan == sweep.manifest.plan;
     let originals = has_same_hash.then(|| originals_of_sweep(loader, &request, &sweep));
     folder.claim(&sweep, manifest, originals.as_ref())?;
+    folder.store_columns(&request)?;
     let partitioning = manifest.partitioning;
     let parts = flags.shard.map_or(0..partitioning.parts(), |shard| partitioning.parts_of(shard));
     let parts_to_run = missing_parts(manifest, &folder, parts.clone(), &pool)?;

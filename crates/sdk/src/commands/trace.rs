@@ -8,12 +8,13 @@ use crate::loading::{Loader, ScenarioInput, tables};
 use crate::running::cell::CellRun;
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
 use crate::running::story::{describe_run, tell_run};
-use crate::running::viewer::embedded_run;
+use crate::running::viewer::{embedded_run, why_command};
 use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_stderr};
 use quorate_check::visible::one_line;
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_playground::pictures::viewed_selection;
 use quorate_run::event_tables::event_tables;
 use quorate_run::run::logged::log_seed;
 use quorate_run::run::states::trace_with_states;
@@ -120,7 +121,11 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     }
     let selection = if from.is_none() && until.is_none() && !is_otlp && flags.output_format() != TraceFormat::Text {
         let first_run = journalled.map_or_else(|| run_seed(&plan, seed, Verify::IfExpected), |run| Ok(run.report));
-        selection_for(&first_run.map_err(run_error)?.outcome, flags.nodes.clone())
+        let first_run = first_run.map_err(run_error)?;
+        match flags.output_format() {
+            TraceFormat::Html => viewed_selection(&first_run, flags.nodes.clone()),
+            _ => selection_for(&first_run.outcome, flags.nodes.clone()),
+        }
     } else {
         requested
     };
@@ -150,7 +155,10 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     let text = match flags.output_format() {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Text => tell_run(&trace, &run_info, &report),
-        TraceFormat::Html => render_page(None, Some((&trace, &run_info, &embedded_run(&report, &trace, &run_info)))),
+        TraceFormat::Html => {
+            let why = why_command(scenario, seed).filter(|_| flags.cell.is_none());
+            render_page(None, Some((&trace, &run_info, &embedded_run(&report, &trace, &run_info, why.as_deref()))))
+        }
         TraceFormat::Blocks | TraceFormat::Logs | TraceFormat::Parquet | TraceFormat::Csv => {
             unreachable!("these are written above")
         }

@@ -3,13 +3,13 @@
 use super::reproduction::Reproduction;
 use super::seeds::extract_from_seeds;
 use super::story::format_story;
-use super::viewer::embedded_run;
+use super::viewer::{embedded_run, why_command};
 use crate::loading::{Loader, ScenarioInput, programs};
 use crate::terminal::{CliError, shell_quoted};
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::Trace;
 use quorate_lab_core::figures::{Chart, Group, RunData, dark_page_css, default_kind};
-use quorate_playground::pictures::default_chart;
+use quorate_playground::pictures::{default_chart, viewed_selection};
 use quorate_run::describe::plan_to_toml;
 use quorate_run::measure::caveats::MARK;
 use quorate_run::report::cases::Case;
@@ -20,8 +20,8 @@ use quorate_run::run::states::trace_with_states;
 use quorate_run::run::{RunFailure, RunReport, RunSummary, Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
+use quorate_trace::RunInfo;
 use quorate_trace::story::narrate_failure;
-use quorate_trace::{RunInfo, selection_for};
 use std::path::Path;
 
 /// Where a reader of the page can find the scenario. This determines the replay commands.
@@ -72,7 +72,8 @@ pub(crate) fn page(
     let failing_seed = failing_run.as_ref().map(|run| run.seed);
     let seed = failing_seed.unwrap_or(report.first_seed);
     let drawn_plan = plan.for_seed(seed);
-    let traced_run = TracedRun::record(&drawn_plan, seed).map_err(|failure| run_error(seed, &failure))?;
+    let why = origin.with_input(plan, |scenario| why_command(scenario, seed));
+    let traced_run = TracedRun::record(&drawn_plan, seed, why).map_err(|failure| run_error(seed, &failure))?;
     let last_seed = report.first_seed + (report.seeds - 1);
     let seeds_text = if report.seeds == 1 {
         format!("seed {last_seed}")
@@ -176,15 +177,16 @@ pub(crate) struct TracedRun<'p> {
     run: RunReport<'p>,
     trace: Trace,
     run_info: RunInfo,
+    why_command: Option<String>,
 }
 
 impl TracedRun<'_> {
     /// Runs the seed twice: first to choose which time range to trace, then to record it.
-    pub(crate) fn record(plan: &Plan, seed: u64) -> Result<TracedRun<'_>, RunFailure> {
-        let outcome = run_seed(plan, seed, Verify::IfExpected)?.outcome;
-        let (run, trace) = trace_with_states(plan, seed, selection_for(&outcome, None), StateDetail::Private)?;
+    pub(crate) fn record(plan: &Plan, seed: u64, why_command: Option<String>) -> Result<TracedRun<'_>, RunFailure> {
+        let selection = viewed_selection(&run_seed(plan, seed, Verify::IfExpected)?, None);
+        let (run, trace) = trace_with_states(plan, seed, selection, StateDetail::Private)?;
         let run_info = crate::running::story::describe_run(plan, &run);
-        Ok(TracedRun { run, trace, run_info })
+        Ok(TracedRun { run, trace, run_info, why_command })
     }
 }
 
@@ -197,7 +199,7 @@ pub(crate) fn render_page(title: &str, subtitle: &str, above: &str, below: &str,
         above: above.to_string(),
         below: format!("<div class=\"parts\">\n{below}</div>\n"),
     };
-    let data = traced_run.map(|traced| embedded_run(&traced.run, &traced.trace, &traced.run_info));
+    let data = traced_run.map(|traced| embedded_run(&traced.run, &traced.trace, &traced.run_info, traced.why_command.as_deref()));
     let run = traced_run.zip(data.as_ref()).map(|(traced, data)| (&traced.trace, &traced.run_info, data));
     quorate_trace::html::render_page(Some(&report), run)
 }

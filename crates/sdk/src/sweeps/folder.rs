@@ -2,6 +2,7 @@
 //! processes may share the folder. Files are written atomically.
 
 use super::part::{self, Part, PartError};
+use super::request::SweepRequest;
 use super::scenario_copy;
 use crate::files::sources::{self, Copies, Flaw, INPUTS_FOLDER, SOURCES_FIELD, Sources, first_name, is_free, read_regular};
 use crate::files::{Overwrite, beginning, create_folder, foreign_file, refuse_foreign, write_atomically};
@@ -16,6 +17,8 @@ use std::path::{Path, PathBuf};
 
 /// The manifest, which describes the sweep.
 pub(crate) const MANIFEST_FILE: &str = "sweep.json";
+/// The field of the manifest that has the arguments of `--columns`.
+const TABULATED_FIELD: &str = "tabulated";
 /// The field of the manifest that has the comparisons between cases.
 pub(crate) const COMPARISONS_FIELD: &str = "comparisons";
 pub(super) const VERDICTS_FILE: &str = "verdicts.csv";
@@ -77,6 +80,17 @@ impl Folder {
 
     pub(super) fn comparisons(&self, manifest: &Manifest) -> Option<StoredComparisons> {
         StoredComparisons::from_json(self.manifest_document()?.get(COMPARISONS_FIELD)?, manifest)
+    }
+
+    pub(super) fn columns_of_flags(&self) -> Option<Vec<String>> {
+        serde_json::from_value(self.manifest_document()?.get(TABULATED_FIELD)?.clone()).ok()
+    }
+
+    /// Keeps the `--columns` of a claimed sweep for its report. Shards take no such flag, so no two processes write at once.
+    pub(crate) fn store_columns(&self, request: &SweepRequest) -> Result<(), CliError> {
+        let Some(mut document) = self.manifest_document().filter(|_| request.has_columns_flag) else { return Ok(()) };
+        document[TABULATED_FIELD] = request.columns.clone().into();
+        self.write_text(MANIFEST_FILE, &crate::terminal::json_text(&document)).map(drop)
     }
 
     /// The verdicts of the last merge.

@@ -85,6 +85,7 @@ pub(crate) fn run_until_halt(
     let (path, manifest) = (out.unwrap_or(temporary.path()), &sweep.manifest);
     let folder = Folder::new(path);
     folder.claim(&sweep, manifest, out.map(|_| originals_of_sweep(loader, request, &sweep)).as_ref())?;
+    folder.store_columns(request)?;
     let (parts, progress) = (Vec::from_iter(0..manifest.partitioning.parts()), progress_bar(manifest.rows(), "runs"));
     let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress, halts);
     progress.finish_and_clear();

@@ -9,6 +9,7 @@ use super::part_rows::PartRows;
 use super::{resume_command, scenario_copy};
 use crate::built_in::version::series;
 use crate::loading::Loader;
+use crate::loading::scenario_file::overrides;
 use crate::loading::stored_scenario::StoredScenario;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, print_to_stderr};
@@ -20,8 +21,8 @@ use quorate_lab_core::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ran
 use quorate_program::folders::TemporaryFolder;
 use quorate_run::measure::notes::RunNotes;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::text::Source;
 use quorate_scenario::text::experiment::Design;
+use quorate_scenario::text::{Override, Source};
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
@@ -157,12 +158,21 @@ impl Results {
     }
 
     pub(super) fn design(&self) -> Option<Design> {
-        Design::of(&Source { name: String::new(), bytes: self.scenario_text()?.as_bytes() }, &[]).ok()
+        self.design_with(&[])
     }
 
-    /// The columns in the scenario's `[experiment]`.
+    fn design_with(&self, overrides: &[Override]) -> Option<Design> {
+        Design::of(&Source { name: String::new(), bytes: self.scenario_text()?.as_bytes() }, overrides).ok()
+    }
+
+    /// The columns in the scenario's `[experiment]`, after the sweep's overrides.
     pub(crate) fn written_columns(&self) -> Vec<String> {
-        self.design().unwrap_or_default().columns
+        self.design_with(&overrides(&self.manifest.set).unwrap_or_default()).unwrap_or_default().columns
+    }
+
+    /// The columns that the sweep has printed.
+    pub(crate) fn chosen_columns(&self) -> Vec<String> {
+        self.folder.columns_of_flags().unwrap_or_else(|| self.written_columns())
     }
 
     /// A measure that a stored comparison reads at a point.

@@ -16,6 +16,8 @@ pub(crate) struct SweepRequest {
     /// The arguments of `--vary`. Named axes vary fastest, so that their rows stand together. Empty for a plain scenario.
     pub(crate) vary: Vec<String>,
     pub(crate) columns: Vec<String>,
+    /// Whether `--columns` has replaced the columns of the file.
+    pub(crate) has_columns_flag: bool,
     /// What the rows must also have, because the figures of their folder show it.
     pub(crate) drawn_measures: Vec<String>,
     /// The defaults are those of the scenario.
@@ -60,13 +62,15 @@ impl SweepRequest {
         }
         refuse_conflicts(&design, &vary)?;
         warn_of_replaced_values(&texts.name, &design, &[parse_flags(&set), listed].concat());
-        let columns = if columns.is_empty() { design.columns.clone() } else { columns.to_vec() };
+        let has_columns_flag = !columns.is_empty();
+        let columns = if has_columns_flag { columns.to_vec() } else { design.columns.clone() };
         Ok(SweepRequest {
             file: file.to_path_buf(),
             texts,
             set,
             vary,
             columns,
+            has_columns_flag,
             drawn_measures: Vec::new(),
             seeds: None,
             seed: None,

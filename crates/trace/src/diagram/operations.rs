@@ -137,7 +137,16 @@ pub fn describe_exchange(operation: &TracedOperation) -> String {
 
 /// `is_elsewhere` says that the label does not stand at the replica that answered.
 pub(crate) fn operation_label(trace: &Trace, operation: &TracedOperation, is_elsewhere: bool) -> String {
-    let (exchange, (_, outcome)) = (describe_exchange(operation), outcome_style(operation.status));
+    label_with_outcome(describe_exchange(operation), trace, operation, is_elsewhere)
+}
+
+/// Like [`operation_label`], with the operation's number in the place of its request and its answer.
+pub(crate) fn brief_operation_label(trace: &Trace, operation: &TracedOperation) -> String {
+    label_with_outcome(format!("operation {}", operation.id.0), trace, operation, false)
+}
+
+fn label_with_outcome(exchange: String, trace: &Trace, operation: &TracedOperation, is_elsewhere: bool) -> String {
+    let (_, outcome) = outcome_style(operation.status);
     let duration = trace.end_of(operation).unwrap_or(trace.ended).since(operation.invoked);
     // No operation of a program is instant, and a short duration is not worth the space in its label.
     let duration = if has_programs(trace) && duration < 100 * MILLISECOND { 0 } else { duration };

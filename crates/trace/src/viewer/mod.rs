@@ -5,7 +5,7 @@ mod variables;
 
 use crate::arrows::{Arrow, collect_arrows};
 use crate::colours::{ArrowHead, all_arrow_styles, outcome_style};
-use crate::diagram::operations::{operation_label, stays};
+use crate::diagram::operations::{brief_operation_label, operation_label, stays};
 use crate::diagram::{CLIENT_LANES_MAX, describe_run, has_local_clients};
 use crate::evidence::{select_evidence, violating_facts};
 use crate::excerpt::choose_excerpt;
@@ -19,7 +19,7 @@ use crate::states::{highlighted_roles, role_label, state_intervals, state_labels
 use crate::{RunInfo, node_name, recorded_period, with_reported_violations};
 use quorate_engine::collections::{ChunkMap, ChunkSet, HashMap};
 use quorate_engine::fault::Partition;
-use quorate_engine::trace::Trace;
+use quorate_engine::trace::{Trace, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 use serde_json::{Value, json};
 use steps::Steps;
@@ -52,6 +52,8 @@ struct InitialView {
     facts: Vec<usize>,
     /// The ids of the operations that explain a failure, if only those are shown.
     operations: Option<Vec<u32>>,
+    /// Whether the messages that had no effect are faint.
+    fades_messages: bool,
 }
 
 impl InitialView {
@@ -68,6 +70,7 @@ impl InitialView {
         InitialView {
             from: excerpt.from,
             until: excerpt.until,
+            fades_messages: evidence.is_none() && !state_labels(trace, excerpt.until).is_empty(),
             sends: excerpt.arrow_indices.iter().map(|index| index_in_trace(arrows[*index].event)).collect(),
             operations: evidence.as_ref().map(|_| shown_trace.operations.iter().map(|operation| operation.id.0).collect()),
             facts: match has_programs(trace) {
@@ -109,6 +112,7 @@ pub fn viewer_data(trace: &Trace, run_info: &RunInfo) -> Value {
             json!({
                 "id": operation.id.0, "node": node.0, "from": from.0, "until": until.0, "colour": outcome_style(operation.status).0,
                 "text": operation_label(trace, operation, ![client, operation.to].contains(&node)), "hasLabel": Some(stay) == longest,
+                "briefText": brief_operation_label(trace, operation),
             })
         })
     });
@@ -124,7 +128,6 @@ pub fn viewer_data(trace: &Trace, run_info: &RunInfo) -> Value {
     });
     let facts =
         opening.facts.iter().filter_map(|index| Some((steps.of_event[*index], fact_label(trace, &trace.events[*index])?)));
-    let failure = has_programs(trace).then(|| last_answer(trace, &named_operations(trace))).flatten().or(trace.first_violation());
     let mut data = json!({
         "title": title, "about": about, "replicas": trace.nodes, "programNames": trace.program_names().map(|names| &names.names),
         "start": start.0, "end": end.0, "isPartial": start > Time::ZERO || end < trace.ended,
@@ -133,20 +136,37 @@ pub fn viewer_data(trace: &Trace, run_info: &RunInfo) -> Value {
         "kinds": Vec::from_iter(kinds),
         "opening": { "from": opening.from.0, "until": opening.until.0, "operations": opening.operations },
         "facts": Vec::from_iter(facts),
-        "failure": failure.map(|event| steps.of_event[event]),
-        "failedCheck": run_info.failures.first().map(|(name, _)| name),
+        "violations": violations(trace, run_info, &steps),
     });
     // `json!` would copy these.
     data["partitions"] = partitions.collect();
     data["operations"] = operations.collect();
     data["roles"] = roles.collect();
     data["stretches"] = stretches(trace, &lanes, start, end, opening.until).into();
-    data["messages"] = steps.message_rows(trace, &arrows, &opening.sends, &mut texts).into();
+    data["messages"] = steps.message_rows(trace, &arrows, &opening, &mut texts).into();
     add_stalls(&mut data, trace, &arrows);
     data["recordings"] = vec![variables::recording(trace, &replicas.nodes, &steps)].into();
     data["steps"] = steps.rows.into();
     data["texts"] = texts.texts.into();
     data
+}
+
+/// The first recorded step that violates each check. The evidence against real programs is complete with an answer.
+fn violations(trace: &Trace, run_info: &RunInfo, steps: &Steps) -> Vec<Value> {
+    let answer = has_programs(trace).then(|| last_answer(trace, &named_operations(trace))).flatten();
+    let of_programs = run_info.failures.first().map(|(name, _)| name.as_str()).zip(answer);
+    let monitored = trace.events.iter().enumerate().filter_map(|(index, event)| match event.kind {
+        TraceEventKind::Violation(violation) => Some((trace.violation(violation).property, index)),
+        _ => None,
+    });
+    let mut seen = ChunkSet::new();
+    let firsts = monitored.filter(|(check, _)| seen.insert(*check));
+    let entry = |check: &str, index: usize| {
+        let event = &trace.events[index];
+        json!({ "check": check, "at": event.at.0, "node": event.node.0, "step": steps.of_event[index] })
+    };
+    let of_programs = of_programs.map(|(check, index)| entry(check, index));
+    of_programs.into_iter().chain(firsts.map(|(check, index)| entry(check, index))).collect()
 }
 
 /// Adds the stalls, and the indices of the messages that wait in one or never arrive. Omits empty lists.

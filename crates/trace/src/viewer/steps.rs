@@ -1,6 +1,6 @@
 //! The steps and the messages of the viewer, as rows of numbers. A step is a handler or a fault.
 
-use super::TextTable;
+use super::{InitialView, TextTable};
 use crate::arrows::Arrow;
 use crate::describe::{describe_evidence, describe_lie, event_name};
 use crate::diagram::contents::{has_several_keys, label_fields};
@@ -12,7 +12,7 @@ use crate::story::steps::{choose_told, describe_input, describe_message, split_i
 use crate::words::{describe_maps, describe_value, fields_of};
 use quorate_check::visible::escape_hidden;
 use quorate_engine::Time;
-use quorate_engine::collections::{ChunkSet, HashMap};
+use quorate_engine::collections::HashMap;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind};
 use std::ops::RangeInclusive;
 
@@ -20,7 +20,7 @@ const CONTENT_LENGTH_MAX: usize = 300;
 const ABSENT: i64 = -1;
 
 pub(super) struct Steps {
-    /// For each step: the time since the previous one, its node, its first event, its type, its sentences, its lines of standard
+    /// For each step: the time since the previous one, its node, its type, its sentences, its lines of standard
     /// error or the label of its fault, its operation, and whether a story would tell it.
     pub(super) rows: Vec<i64>,
     /// The index of the step that each event belongs to.
@@ -36,12 +36,12 @@ impl Steps {
         let mut elapsed = |at: Time| at.since(std::mem::replace(&mut previous_time, at)).cast_signed();
         // A last turn without a handler takes the remaining faults.
         for (index, is_told) in is_told.into_iter().chain([false]).enumerate() {
-            let (events, position) = (handlers.get(index).map_or(&[][..], |handler| handler.events), of_event.len() as i64);
+            let events = handlers.get(index).map_or(&[][..], |handler| handler.events);
             while let Some((at, fault)) = faults.next_if(|fault| trace.events_before_fault(fault) <= of_event.len()) {
                 let Some(sentence) = fault_sentence(trace, fault) else { continue };
                 let label = if is_drawn_elsewhere(fault) { String::new() } else { format!("{fault:#}") };
                 let [kind, sentence, label] = ["fault", &sentence, &label].map(|text| texts.index_of(text));
-                rows.push([elapsed(*at), ABSENT, position, kind, sentence, label, ABSENT, 1]);
+                rows.push([elapsed(*at), ABSENT, kind, sentence, label, ABSENT, 1]);
             }
             let Some(first) = events.first() else { break };
             let twin = trace.is_by_twin(first).then(|| "acted as its twin".to_string());
@@ -52,27 +52,22 @@ impl Steps {
                 [event_name(&first.kind), &sentences, &log].map(|text| texts.index_of(&escape_hidden(text)));
             let operation = first.operation.map_or(ABSENT, |operation| operation.0.into());
             of_event.resize(of_event.len() + events.len(), rows.len() as i64);
-            rows.push([elapsed(first.at), first.node.0.into(), position, kind, sentences, log, operation, is_told.into()]);
+            rows.push([elapsed(first.at), first.node.0.into(), kind, sentences, log, operation, is_told.into()]);
         }
         Steps { rows: rows.into_flattened(), of_event }
     }
 
     /// For each message: the steps that sent it and that got or missed it, its sender and receiver, its time in flight, its kind, the
-    /// cause of its loss, the fields of its label, its content, whether it is a duplicate, and whether the opening view has it.
-    pub(super) fn message_rows(
-        &self,
-        trace: &Trace,
-        arrows: &[Arrow],
-        opening: &ChunkSet<usize>,
-        texts: &mut TextTable,
-    ) -> Vec<i64> {
+    /// cause of its loss, the fields of its label, its content, whether it is a duplicate, whether the opening view has it, and
+    /// whether it is faint.
+    pub(super) fn message_rows(&self, trace: &Trace, arrows: &[Arrow], opening: &InitialView, texts: &mut TextTable) -> Vec<i64> {
         let mut ends: HashMap<u32, i64> = HashMap::default();
         for (event, step) in trace.events.iter().zip(&self.of_event) {
             if let Kind::Receive { message, .. } | Kind::Lose { message, .. } = event.kind {
                 ends.insert(message, *step);
             }
         }
-        let shows_keys = has_several_keys(trace, opening.iter().copied());
+        let shows_keys = has_several_keys(trace, opening.sends.iter().copied());
         let (mut rows, mut known_words) = (Vec::new(), HashMap::default());
         for arrow in arrows {
             let event = &trace.events[arrow.event];
@@ -96,7 +91,8 @@ impl Steps {
                 label,
                 words,
                 arrow.is_duplicate.into(),
-                opening.contains(&arrow.event).into(),
+                opening.sends.contains(&arrow.event).into(),
+                (opening.fades_messages && !arrow.had_effect && arrow.loss.is_none()).into(),
             ]);
         }
         rows

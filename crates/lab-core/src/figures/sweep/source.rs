@@ -79,7 +79,8 @@ impl<'a> SweepSource<'a> {
         Ok(list)
     }
 
-    fn items<'t>(&self, list: &'t str) -> Vec<&'t str> {
+    /// The measures or the expectation that one argument of `--columns` names.
+    pub fn items<'t>(&self, list: &'t str) -> Vec<&'t str> {
         if find_expectation(self.expectations, list).is_some() { vec![list.trim()] } else { split_list(list).collect() }
     }
 

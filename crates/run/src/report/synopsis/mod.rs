@@ -7,9 +7,10 @@ mod progress;
 pub use course::describe_world;
 
 use crate::run::RunReport;
-use quorate_engine::Time;
 use quorate_engine::abridge::abridge;
 use quorate_engine::actions::costs::is_cost_name;
+use quorate_engine::collections::CompactSort;
+use quorate_engine::{NodeId, Time};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::VerdictStatus;
@@ -74,6 +75,27 @@ impl Synopsis {
     }
 }
 
+/// Where a check is violated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ViolationPlace {
+    pub check: &'static str,
+    pub at: Time,
+    /// Known if the evidence is about one node.
+    pub node: Option<NodeId>,
+}
+
+/// The place of each violated check, beginning with the one that the sentence on safety names.
+pub fn violation_places(run: &RunReport<'_>) -> Vec<ViolationPlace> {
+    let mut findings = Vec::from_iter(run.findings().filter(|finding| finding.status == Status::Violated));
+    findings.compact_sort_by_key(|finding| (!is_about_safety(finding), finding.check == CONVERGES.name));
+    let place = |finding: &Finding| ViolationPlace {
+        check: finding.check,
+        at: moment_of(run, finding).unwrap_or(run.outcome.ended),
+        node: finding.nodes.first().copied().filter(|_| finding.nodes.len() == 1),
+    };
+    findings.iter().map(place).collect()
+}
+
 fn are_all_failures_excused(run: &RunReport<'_>, findings: &[Finding]) -> bool {
     let mut violations = findings.iter().filter(|finding| finding.status == Status::Violated);
     let mut expectations = run.plan.expectations.iter().zip(&run.expectations);
@@ -90,8 +112,12 @@ fn is_about_progress(finding: &Finding) -> bool {
         || finding.check == CONVERGES.name && finding.status == Status::Undecided
 }
 
+fn is_about_safety(finding: &Finding) -> bool {
+    !is_about_progress(finding) && !is_cost_name(finding.check)
+}
+
 fn describe_safety(run: &RunReport<'_>, findings: &[Finding]) -> Statement {
-    let of_safety = findings.iter().filter(|finding| !is_about_progress(finding) && !is_cost_name(finding.check));
+    let of_safety = findings.iter().filter(|finding| is_about_safety(finding));
     let worst = [Status::Violated, Status::Unpromised, Status::Undecided, Status::Held, Status::HeldUnpromised].iter().find_map(
         |status| {
             // Diverged replicas are usually the consequence of another violation.

@@ -34,7 +34,14 @@ impl<'a> Confinement<'a> {
     ) -> Result<Confinement<'a>, CliError> {
         let is_asked = |path: &PathBuf| request.scenario() == Some(&display_name(path));
         let (path, named) = match flags.file.clone().filter(is_asked) {
-            Some(file) => (file.clone(), (SourceTexts::read(&file)?, scenario_file::overrides(&flags.set)?)),
+            Some(file) => {
+                let texts = match SourceTexts::read(&file) {
+                    // The page has an edited text itself. An empty file names nothing, so it admits the least.
+                    Err(_) if request.unedited_name().is_none() => SourceTexts::generated("", String::new()),
+                    texts => texts?,
+                };
+                (file, (texts, scenario_file::overrides(&flags.set)?))
+            }
             None => {
                 let path =
                     library::scenarios().find(is_asked).unwrap_or_else(|| format!("{BUILT_IN_PREFIX}./scenario.toml").into());

@@ -8,10 +8,12 @@ use std::path::Path;
 
 pub(super) fn library(file: Option<&Path>) -> Value {
     let scenario = |path: &Path| {
-        let (name, text) = (display_name(path), String::from_utf8_lossy(&scenario_file::read(path).ok()?).into_owned());
+        // The user's file stays in the list while it cannot be read. Its run reports the reason.
+        let (name, text) =
+            (display_name(path), String::from_utf8_lossy(&scenario_file::read(path).unwrap_or_default()).into_owned());
         let keys: toml::Table = text.parse().unwrap_or_default();
         let [summary, teaches] = ["summary", "teaches"].map(|key| keys.get(key).and_then(toml::Value::as_str));
-        Some(json!({ "name": name, "summary": summary.unwrap_or(&name), "teaches": teaches, "text": text }))
+        json!({ "name": name, "summary": summary.unwrap_or(&name), "teaches": teaches, "text": text })
     };
     let lessons = bundle::get().files.iter().filter_map(|(name, text)| {
         Some(json!({ "name": name.strip_prefix("lessons/")?.strip_suffix(".md")?, "text": String::from_utf8_lossy(text) }))
@@ -30,7 +32,7 @@ pub(super) fn library(file: Option<&Path>) -> Value {
     }
     json!({
         "own": file.map(display_name),
-        "scenarios": Vec::from_iter(scenarios().chain(file.map(Path::to_path_buf)).filter_map(|path| scenario(&path))),
+        "scenarios": Vec::from_iter(scenarios().chain(file.map(Path::to_path_buf)).map(|path| scenario(&path))),
         "lessons": Vec::from_iter(lessons),
         "planted": planted,
     })

@@ -17,11 +17,13 @@ impl Watch {
     }
 
     /// Counts the changes. A missing file is none, because editors and linkers remove a file before they replace it.
+    /// Its return is one, also with its old time.
     pub(super) fn version(&self) -> u64 {
         let (version, stamps) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for (path, known) in stamps.iter_mut() {
-            let current = stamp(path).or(*known);
-            *version += u64::from(std::mem::replace(known, current) != current);
+            let current = stamp(path);
+            *version += u64::from(current.is_some() && current != *known);
+            *known = current;
         }
         *version
     }

@@ -37,8 +37,11 @@ pub(super) fn answer_request(loader: &Loader, flags: &PlaygroundFlags) -> Result
     let request =
         Request::parse(line.as_bytes()).ok_or_else(|| CliError::Input("the request has no scenario text".to_string()))?;
     let watch = |path: &Path| drop(print_raw(&format!("{FILE_MARK}{}\n", path.display())));
-    let host = Confinement::new(loader, flags, &request, &watch)?;
-    answer(&host, &request, &mut |message| drop(print_raw(&format!("{MESSAGE_MARK}{message}\n"))));
+    let mut emit = |message| drop(print_raw(&format!("{MESSAGE_MARK}{message}\n")));
+    match Confinement::new(loader, flags, &request, &watch) {
+        Ok(host) => answer(&host, &request, &mut emit),
+        Err(error) => emit(json!({ "kind": "problems", "problems": [{ "text": error.reason() }] })),
+    }
     Ok(Status::Held)
 }
 

@@ -1,9 +1,11 @@
 //! Builds the HTML report for a sweep.
 
+use crate::loading::ScenarioInput;
 use crate::running::page::{TracedRun, figures_html, render_page};
+use crate::running::viewer::why_command;
 use crate::sweeps::measures::{draw_summaries, tabulate};
 use crate::sweeps::read::Results;
-use crate::sweeps::{judge, merge, resume_command};
+use crate::sweeps::{all_set_args, judge, merge, resume_command};
 use crate::terminal::{CliError, Status};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_lab_core::figures::sweep::source::SweepSource;
@@ -21,7 +23,7 @@ use std::path::Path;
 pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Status), CliError> {
     let merge::Merged { results, digest, points, verdicts, comparisons, .. } = merge::summarise_points(results)?;
     let Results { manifest, loader, .. } = &results;
-    let (plan, columns) = (results.plan(0), results.written_columns());
+    let (plan, columns) = (results.plan(0), results.chosen_columns());
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
     let measure =
         expected_measure(&expectations).filter(|text| manifest.columns.iter().any(|column| text.contains(&column.name)));
@@ -35,7 +37,8 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
         above.extend(grid.map(|grid| format!("<section><h2>{title}</h2>\n{}</section>\n", grid.to_html())));
     }
     let source = SweepSource { manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
-    let chosen = if columns.is_empty() { source.compared_measures() } else { columns };
+    let listed = columns.iter().flat_map(|list| source.items(list));
+    let chosen = if columns.is_empty() { source.compared_measures() } else { listed.map(String::from).collect() };
     let mut measures = if chosen.is_empty() { vec![measure.clone()] } else { chosen.into_iter().map(Some).collect() };
     // Also draw the first bound that did not hold everywhere, and how often single runs failed.
     let findings = verdicts.iter().flat_map(|point| &point.findings);
@@ -59,9 +62,14 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     );
 
     let first_failure = merge::first_failure(&results, &points, &verdicts);
-    let failing_run = first_failure.as_ref().and_then(|failure| results.plan(failure.point).zip(failure.seed));
+    let failing_run =
+        first_failure.as_ref().and_then(|failure| Some((failure.point, results.plan(failure.point)?, failure.seed?)));
     // If the run cannot be repeated, the page omits the diagram but still shows the replay command.
-    let traced_run = failing_run.as_ref().and_then(|(plan, seed)| TracedRun::record(plan, *seed).ok());
+    let traced_run = failing_run.as_ref().and_then(|(point, plan, seed)| {
+        let sets = all_set_args(manifest, *point);
+        let why = why_command(ScenarioInput::new(loader, Path::new(&manifest.file), &sets), *seed);
+        TracedRun::record(plan, *seed, why).ok()
+    });
     let mut commands = vec![("whole sweep".to_string(), resume_command(loader, manifest, folder))];
     commands.extend(first_failure.map(|failure| ("first failed run".to_string(), failure.command)));
     let source = Source {

@@ -52,7 +52,7 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     above += &figures_html(&figures);
 
     let failing_run = first_failed_run(&plan, &report);
-    let traced_run = failing_run.and_then(|(plan, seed)| TracedRun::record(plan, seed).ok());
+    let traced_run = failing_run.and_then(|(plan, seed)| TracedRun::record(plan, seed, None).ok());
     let mut command = format!("{} table {}", program(), file_argument(&flags.input));
     flags.seeds.iter().for_each(|seeds| command += &format!(" --seeds {seeds}"));
     flags.set.iter().for_each(|set| command += &format!(" --set {}", shell_quoted(set)));
