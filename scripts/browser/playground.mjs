@@ -120,7 +120,7 @@ await test('links', async () => {
   await download.saveAs(`${scratch}/${download.suggestedFilename()}`);
   assert.equal(nativeDigest(await commandOf(shared)), await digestOf(shared));
 
-  for (const command of ["quorate run gossip/push --seed 9 --set 'network.latency={uniform=[\"1ms\", \"9ms\"]}'", `quorate run ${download.suggestedFilename()} --seeds 3`]) {
+  for (const command of ["quorate run gossip/push --seed 9 --set 'network.latency={uniform=[\"1ms\", \"9ms\"]}'", `quorate run ${download.suggestedFilename()} --seed 1 --seeds 3`]) {
     await go(shared, fragmentOf(shell(`${command} --playground ${session.url}`).split('Playground')[1]));
     assert.equal(await digestOf(shared), nativeDigest(command));
     assert.ok(await shared.isHidden('#notice'));
