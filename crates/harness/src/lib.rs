@@ -35,8 +35,8 @@ pub use api::derived;
 pub use api::{library, prelude};
 pub use base::{dense_map, label, serial, sorted_map, version_vector};
 pub use blocks::{
-    assumptions, body_template, candidate_backoff, costs, deadlines, disk_watch, group_commit, invariants, journal, links,
-    lost_disk, machine, reclaim_space, retransmission, rounds,
+    assumptions, backlog, body_template, candidate_backoff, costs, deadlines, disk_watch, group_commit, invariants, journal,
+    links, lost_disk, machine, reclaim_space, retransmission, rounds,
 };
 pub use declare::{declaration, fingerprint, initial, observed, registry, run, settings};
 pub use jobs::{check_info, delivery_order, hosted, job, laws, metric_info, mistakes, options};

@@ -1,6 +1,7 @@
 //! The parts from which protocols are built: logs, links, rounds, retransmissions and state machines.
 
 pub mod assumptions;
+pub mod backlog;
 pub mod body_template;
 pub mod candidate_backoff;
 pub mod costs;

@@ -13,6 +13,7 @@ use super::transfer::UnconfirmedTransfer;
 use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
+use quorate::backlog::Backlog;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
@@ -74,7 +75,7 @@ pub struct Raft {
     /// The snapshot that is being received: the index of its last entry, and the number of bytes received.
     pub(super) incoming_snapshot: Option<(Index, u64)>,
     /// Requests that wait until a leader is known.
-    waiting_requests: VecDeque<(OpId, Request)>,
+    waiting_requests: Backlog<Request>,
     /// Operations to answer when their commands are applied. The value is this server's term when the request arrived.
     pub(super) unanswered_operations: ChunkMap<OpId, Term>,
     pub(super) unconfirmed_transfer: Option<UnconfirmedTransfer>,
@@ -165,7 +166,7 @@ impl Actor for Raft {
             has_recent_leader_contact: false,
             lease_term: 0,
             incoming_snapshot: None,
-            waiting_requests: VecDeque::new(),
+            waiting_requests: Backlog::default(),
             unanswered_operations: ChunkMap::new(),
             unconfirmed_transfer: None,
         }
@@ -285,11 +286,7 @@ impl Actor for Raft {
             (Role::Leader(_), _) => self.handle_client_request(ctx, operation, request),
             (_, Some(leader)) => ctx.redirect(operation, leader),
             (_, None) if !self.is_member => self.redirect_to_voter(ctx, operation),
-            (_, None) => {
-                // A retry replaces the earlier attempt.
-                self.waiting_requests.retain(|(waiting_operation, _)| *waiting_operation != operation);
-                self.waiting_requests.push_back((operation, request));
-            }
+            (_, None) => self.waiting_requests.push(operation, request),
         }
     }
 
@@ -411,7 +408,7 @@ impl Raft {
 
     /// Redirects waiting clients to the leader, or to a random voter if no leader is known.
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>) {
-        let mut operations: Vec<OpId> = self.waiting_requests.drain(..).map(|(operation, _)| operation).collect();
+        let mut operations: Vec<OpId> = self.waiting_requests.take().into_iter().map(|(operation, _)| operation).collect();
         if !self.is_member {
             // A non-member never learns how its leadership transfer ended, so redirect the operator. Clients whose commands are
             // in the log are not redirected, because those commands may still commit.
@@ -455,7 +452,7 @@ impl Raft {
 
     /// Called on becoming leader. Handles the requests that were waiting for a leader.
     pub(super) fn serve_waiting_requests(&mut self, ctx: Ctx<'_, '_>) {
-        for (operation, request) in std::mem::take(&mut self.waiting_requests) {
+        for (operation, request) in self.waiting_requests.take() {
             self.handle_client_request(ctx, operation, request);
         }
     }

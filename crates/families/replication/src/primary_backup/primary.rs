@@ -177,7 +177,7 @@ impl Replica {
         if self.commit(ctx, view_start) {
             ctx.fact(Fact::Acknowledged { view, entry_count: self.committed_count });
         }
-        for (operation, request) in std::mem::take(&mut self.queued_requests) {
+        for (operation, request) in self.queued_requests.take() {
             self.request(ctx, operation, request);
         }
         self.send_new_entries(ctx);

@@ -9,6 +9,7 @@ use super::message::{Message, Record, ReplicaReport, Timer, View};
 use super::monitor::Fact;
 use super::options::Mistake;
 use super::primary::PrimaryState;
+use quorate::backlog::Backlog;
 use quorate::disk_watch::DiskWatch;
 use quorate::journal::Journal;
 use quorate::machine::{Machine, Object, Request};
@@ -46,7 +47,7 @@ pub struct Replica {
     pub(super) view: Option<View>,
     pub(super) role: Role,
     /// Requests queued until there is an active primary.
-    pub(super) queued_requests: VecDeque<(OpId, Request)>,
+    pub(super) queued_requests: Backlog<Request>,
     /// Operations that this primary has logged but not yet answered.
     pub(super) operations_awaiting_commit: ChunkSet<OpId>,
     /// The requests for this replica's log since it last entered a view.
@@ -107,7 +108,7 @@ impl Replica {
             latest_view: 0,
             view: None,
             role: Role::Idle,
-            queued_requests: VecDeque::new(),
+            queued_requests: Backlog::default(),
             operations_awaiting_commit: ChunkSet::new(),
             log_fetches: RepeatedRequest::default(),
         }
@@ -261,7 +262,7 @@ impl Replica {
     fn redirect_queued_requests(&mut self, ctx: Ctx<'_, '_>) {
         let Some(primary) = self.view.as_ref().map(|view| view.primary).filter(|primary| *primary != self.id) else { return };
         self.operations_awaiting_commit.clear();
-        for (operation, _) in self.queued_requests.drain(..) {
+        for (operation, _) in self.queued_requests.take() {
             ctx.redirect(operation, primary);
         }
     }
@@ -270,11 +271,7 @@ impl Replica {
         match &self.view {
             Some(view) if view.primary != self.id => ctx.redirect(operation, view.primary),
             _ if self.active_primary_view().is_some() => self.handle_request(ctx, operation, request),
-            // Queue the request. A retry replaces the queued request of the same operation.
-            _ => {
-                self.queued_requests.retain(|(waiting, _)| *waiting != operation);
-                self.queued_requests.push_back((operation, request));
-            }
+            _ => self.queued_requests.push(operation, request),
         }
     }
 

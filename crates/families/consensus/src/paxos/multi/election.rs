@@ -152,7 +152,7 @@ impl MultiPaxos {
             self.propose(ctx, batch.to_vec());
         }
         self.send_heartbeats(ctx);
-        for (operation, request) in std::mem::take(&mut self.requests_awaiting_leader) {
+        for (operation, request) in self.requests_awaiting_leader.take() {
             self.handle_client_request(ctx, operation, request);
         }
     }

@@ -13,6 +13,7 @@ use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
 use crate::round_trips::RoundTrips;
+use quorate::backlog::Backlog;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
@@ -24,7 +25,6 @@ use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::disk::Retention;
 use quorate_engine::state::{InitialError, State, StateVariable};
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
-use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
 
@@ -65,7 +65,7 @@ pub struct MultiPaxos {
     pub(super) has_recent_leader_contact: bool,
     /// With lease reads, the leader of that contact. `None` if it was before the last start.
     pub(super) lease_holder: Option<NodeId>,
-    pub(super) requests_awaiting_leader: VecDeque<(OpId, Request)>,
+    pub(super) requests_awaiting_leader: Backlog<Request>,
     /// Operations to answer when their commands are applied.
     pub(super) operations_awaiting_apply: ChunkSet<OpId>,
     /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
@@ -161,7 +161,7 @@ impl Actor for MultiPaxos {
             leader: None,
             has_recent_leader_contact: false,
             lease_holder: None,
-            requests_awaiting_leader: VecDeque::new(),
+            requests_awaiting_leader: Backlog::default(),
             operations_awaiting_apply: ChunkSet::new(),
             has_lost_disk: false,
         }
@@ -283,11 +283,7 @@ impl Actor for MultiPaxos {
         match (&self.role, self.leader) {
             (Role::Leader(_), _) => self.handle_client_request(ctx, operation, request),
             (_, Some(leader)) => ctx.redirect(operation, leader),
-            (_, None) => {
-                // A retry replaces the earlier attempt.
-                self.requests_awaiting_leader.retain(|(waiting_operation, _)| *waiting_operation != operation);
-                self.requests_awaiting_leader.push_back((operation, request));
-            }
+            (_, None) => self.requests_awaiting_leader.push(operation, request),
         }
     }
 
@@ -423,7 +419,7 @@ impl MultiPaxos {
     }
 
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
-        for (operation, _) in self.requests_awaiting_leader.drain(..) {
+        for (operation, _) in self.requests_awaiting_leader.take() {
             ctx.redirect(operation, leader);
         }
     }
