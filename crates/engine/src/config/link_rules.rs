@@ -1,7 +1,7 @@
 //! Loss, duplication, reordering and corruption on a link. A link has permanent rules, and a degradation (a network fault) adds
 //! temporary ones. Each effect has its own random value, so enabling one effect does not change the outcomes of the others.
 
-use crate::base::collections::HashMap;
+use crate::base::collections::HashSet;
 use crate::base::id::NodeId;
 use crate::base::latency::{RandomDuration, Sampler};
 use crate::base::link::TransitCorruption;
@@ -53,9 +53,9 @@ impl MessageEffects {
     }
 }
 
-/// Burst loss follows a two-state (good or bad) Markov chain per link. Maps (sender, receiver) to whether the link is in the bad
+/// Burst loss follows a two-state (good or bad) Markov chain per link. Holds (sender, receiver) of the links in the bad
 /// state. Never iterated, so hash order cannot affect a run.
-pub(crate) type BurstStates = HashMap<(NodeId, NodeId), bool>;
+pub(crate) type BurstStates = HashSet<(NodeId, NodeId)>;
 
 impl LinkRules {
     pub(crate) fn of_link(link: &setup::Link) -> LinkRules {
@@ -161,9 +161,15 @@ impl BurstLoss {
     /// Returns whether the link loses this message, and advances the link's state for the next message.
     #[inline(never)]
     fn draw_loss(&self, states: &mut BurstStates, link: (NodeId, NodeId), draw: u64) -> bool {
-        let is_bad = states.entry(link).or_insert(false);
-        let (loss, transition) = if *is_bad { (self.loss_bad, self.bad_to_good) } else { (self.loss_good, self.good_to_bad) };
-        *is_bad ^= transition.happens(lane(draw, BURST_TRANSITION_LANE));
+        let is_bad = states.contains(&link);
+        let (loss, transition) = if is_bad { (self.loss_bad, self.bad_to_good) } else { (self.loss_good, self.good_to_bad) };
+        if transition.happens(lane(draw, BURST_TRANSITION_LANE)) {
+            if is_bad {
+                states.remove(&link)
+            } else {
+                states.insert(link)
+            };
+        }
         loss.happens(lane(draw, BURST_LOSS_LANE))
     }
 }
