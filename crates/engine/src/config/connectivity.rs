@@ -7,14 +7,14 @@ use crate::base::activations::EndedActivations;
 use crate::base::id::{NodeId, NodeSet};
 use crate::config::cuts::{as_cut, dead_links, reverse_cut};
 use crate::config::fault::Fault;
-use crate::config::partitions::Partitions;
+use crate::config::partitions::{Classes, Partitions};
 use crate::config::setup::Network;
 use std::ops::Range;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Group {
     /// The running nodes of the classes in this bitmask.
-    Classes(u64),
+    Classes(Classes),
     /// A node without any link, even within its class.
     Alone(NodeId),
 }
@@ -26,13 +26,13 @@ pub struct Connectivity {
     absent_count: u32,
     /// For each class, its running nodes, and a bitmask of the classes to which it is linked.
     running_counts: Vec<u32>,
-    links: Vec<u64>,
+    links: Vec<Classes>,
     /// For each class, the lowest class of its side; `None` if its nodes have no link at all. Empty while nothing is cut.
     sides: Vec<Option<u8>>,
     connected: Group,
 }
 
-fn classes_in(mut mask: u64) -> impl Iterator<Item = usize> {
+fn classes_in(mut mask: Classes) -> impl Iterator<Item = usize> {
     std::iter::from_fn(move || {
         let class = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
         mask &= mask - 1;
@@ -41,7 +41,7 @@ fn classes_in(mut mask: u64) -> impl Iterator<Item = usize> {
 }
 
 /// The classes that `links` between running nodes join to this one. Empty if its nodes have no link at all.
-fn group_of(links: &[u64], class: usize, inhabited: u64) -> u64 {
+fn group_of(links: &[Classes], class: usize, inhabited: Classes) -> Classes {
     let mut group = links[class] & inhabited;
     loop {
         let grown = classes_in(group).fold(group, |grown, member| grown | links[member] & inhabited);
@@ -187,7 +187,7 @@ impl Connectivity {
     }
 
     /// A bitmask of the classes that have a running node.
-    fn inhabited(&self) -> u64 {
+    fn inhabited(&self) -> Classes {
         let classes = (0..self.links.len()).filter(|class| self.running_counts[*class] > 0);
         classes.fold(0, |mask, class| mask | 1 << class)
     }
@@ -204,7 +204,7 @@ impl Connectivity {
         sides.map(|side| classes_in(side).next().map(|lowest| lowest as u8)).collect()
     }
 
-    fn running_in(&self, classes: u64) -> u32 {
+    fn running_in(&self, classes: Classes) -> u32 {
         classes_in(classes).map(|class| self.running_counts[class]).sum()
     }
 
@@ -213,13 +213,14 @@ impl Connectivity {
             return Group::Classes(1);
         }
         let inhabited = self.inhabited();
-        let (mut largest_size, mut largest_classes) = (0, 0u64);
+        let mut largest_size = 0;
+        let mut largest_classes: Classes = 0;
         for class in classes_in(inhabited) {
             let size = self.running_in(group_of(&self.links, class, inhabited)).max(1);
             if size > largest_size {
                 (largest_size, largest_classes) = (size, 0);
             }
-            largest_classes |= u64::from(size == largest_size) << class;
+            largest_classes |= Classes::from(size == largest_size) << class;
         }
         let is_in_largest =
             |node: &NodeId| self.is_running[node.index()] && largest_classes >> self.cuts.class_of(*node) & 1 == 1;

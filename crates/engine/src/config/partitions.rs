@@ -1,4 +1,4 @@
-//! Tracks the active partitions. They divide the nodes into at most 64 equivalence classes: two nodes share a class if every
+//! Tracks the active partitions. They divide the nodes into at most 65 equivalence classes: two nodes share a class if every
 //! partition puts them on the same sides. A bit matrix over the classes then tells in constant time whether a message is blocked.
 //! The classes are rebuilt whenever a partition starts or ends.
 
@@ -7,7 +7,11 @@ use crate::base::collections::ChunkMap;
 use crate::base::id::NodeId;
 use crate::config::fault::Partition;
 
-pub(crate) const PARTITION_CLASSES_MAX: usize = 64;
+/// The most groups of one partition, and the nodes and clients in none of them.
+pub(crate) const PARTITION_CLASSES_MAX: usize = 65;
+
+/// A set of classes, as a bitmask.
+pub(crate) type Classes = u128;
 
 /// The active partitions, and the classes of nodes that they define.
 #[derive(Clone, Debug)]
@@ -16,8 +20,8 @@ pub(crate) struct Partitions {
     pub(crate) any_active: bool,
     /// The class of each node, including clients.
     classes: Vec<u8>,
-    /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are blocked.
-    blocked: [u64; PARTITION_CLASSES_MAX],
+    /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are blocked. Empty until a partition starts.
+    blocked: Vec<Classes>,
     class_count: usize,
     active: Vec<ActivePartition>,
     /// The number of partitions started so far, which orders their activations.
@@ -31,7 +35,7 @@ pub(crate) struct Partitions {
 pub(crate) struct BlockedRecipients<'p> {
     /// The class of each node. Empty if no partition is active.
     classes: &'p [u8],
-    blocked_classes: u64,
+    blocked_classes: Classes,
 }
 
 impl BlockedRecipients<'_> {
@@ -64,7 +68,7 @@ impl Partitions {
         Partitions {
             any_active: false,
             classes: vec![0; node_count],
-            blocked: [0; PARTITION_CLASSES_MAX],
+            blocked: Vec::new(),
             class_count: 1,
             active: Vec::new(),
             start_count: 0,
@@ -88,8 +92,7 @@ impl Partitions {
         if !self.any_active {
             return BlockedRecipients { classes: &[], blocked_classes: 0 };
         }
-        // The modulo never changes a class. It lets the compiler remove the bounds check.
-        let blocked_classes = self.blocked[usize::from(self.classes[from.index()]) % PARTITION_CLASSES_MAX];
+        let blocked_classes = self.blocked[usize::from(self.classes[from.index()])];
         BlockedRecipients { classes: &self.classes, blocked_classes }
     }
 
@@ -120,15 +123,19 @@ impl Partitions {
         self.class_count
     }
 
+    fn blocks_class(&self, from: usize, to: usize) -> bool {
+        self.any_active && self.blocked[from] >> to & 1 != 0
+    }
+
     /// A bitmask of the classes with which this one can exchange messages in both directions.
-    pub(crate) fn linked_classes(&self, class: usize) -> u64 {
-        let is_linked = |other: &usize| (self.blocked[class] >> other | self.blocked[*other] >> class) & 1 == 0;
+    pub(crate) fn linked_classes(&self, class: usize) -> Classes {
+        let is_linked = |other: &usize| !self.blocks_class(class, *other) && !self.blocks_class(*other, class);
         (0..self.class_count).filter(is_linked).fold(0, |mask, other| mask | 1 << other)
     }
 
     /// A bitmask of the classes with which this one can exchange messages in at least one direction.
-    pub(crate) fn adjacent_classes(&self, class: usize) -> u64 {
-        let is_adjacent = |other: &usize| (self.blocked[class] >> other & self.blocked[*other] >> class) & 1 == 0;
+    pub(crate) fn adjacent_classes(&self, class: usize) -> Classes {
+        let is_adjacent = |other: &usize| !self.blocks_class(class, *other) || !self.blocks_class(*other, class);
         (0..self.class_count).filter(is_adjacent).fold(0, |mask, other| mask | 1 << other)
     }
 
@@ -216,8 +223,8 @@ impl Partitions {
             active.partition.blocks(active.sets_by_class[from], active.sets_by_class[to])
         };
         let is_blocked = |from: usize, to: usize| self.active.iter().any(|active| blocks(active, from, to));
-        let blocked_from = |from| (0..class_sets.len()).fold(0, |bits, to| bits | u64::from(is_blocked(from, to)) << to);
-        self.blocked = std::array::from_fn(|from| if from < class_sets.len() { blocked_from(from) } else { 0 });
+        let blocked_from = |from| (0..class_sets.len()).fold(0, |bits, to| bits | Classes::from(is_blocked(from, to)) << to);
+        self.blocked = (0..class_sets.len()).map(blocked_from).collect();
         self.class_count = class_sets.len();
         self.any_active = !self.active.is_empty();
         Ok(())
@@ -292,7 +299,9 @@ mod tests {
     fn too_many_classes_are_reported() {
         let mut state = Partitions::new(200);
         let slices: Vec<_> = (0..64).map(|slice| (slice * 3, slice * 3 + 3)).collect();
-        assert_eq!(state.add(0, groups(&slices), 0), Err(65), "64 groups, and one class for nodes in no group");
+        assert_eq!(state.add(0, groups(&slices), 0), Ok(()), "64 groups, and one class for nodes in no group");
+        assert!(state.blocks(NodeId(0), NodeId(191)) && state.are_linked(NodeId(0), NodeId(199)));
+        assert_eq!(state.add(1, groups(&[(0, 1), (1, 200)]), 0), Err(66));
     }
 
     #[test]
@@ -300,7 +309,7 @@ mod tests {
         let mut state = Partitions::new(100);
         let split_after = |node: u32| groups(&[(node, node + 1), (node + 1, 100)]);
         let first_rejected = (0..100).find(|node| state.add(*node, split_after(*node), 0).is_err()).unwrap();
-        assert_eq!(first_rejected, 63, "each partition adds one class");
+        assert_eq!(first_rejected, 64, "each partition adds one class");
         for node in 0..99 {
             assert_eq!(state.blocks(NodeId(node), NodeId(99)), node < first_rejected);
         }

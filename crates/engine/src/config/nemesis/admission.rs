@@ -11,7 +11,6 @@ use crate::base::collections::{ChunkMap, ChunkSet};
 use crate::base::id::{NodeId, NodeSet};
 use crate::base::time::Time;
 use crate::config::fault::{Degradation, Fault, Partition};
-use crate::config::partitions::PARTITION_CLASSES_MAX;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -284,9 +283,11 @@ impl Admission<'_> {
         node_count - available_count + reserved_count + self.scenario.targeted_count(start, end)
     }
 
-    /// Whether the partition would create more classes (see [`group_by_sides`]) than the engine supports.
+    /// Whether the partition would create more classes (see [`group_by_sides`]) than random faults may.
     fn has_too_many_classes(&self, start: Time, end: Time, extra_partition: &Partition) -> bool {
-        if (self.node_count as usize) < PARTITION_CLASSES_MAX {
+        // One below the engine's limit. Another value would change the faults of a seed.
+        const CLASSES_MAX: usize = 64;
+        if (self.node_count as usize) < CLASSES_MAX {
             return false;
         }
         let partitions = self.partitions_during(start, end, Some(extra_partition));
@@ -294,7 +295,7 @@ impl Admission<'_> {
         if self.has_clients {
             classes.entry(vec![0; partitions.len()]).or_default();
         }
-        classes.len() > PARTITION_CLASSES_MAX
+        classes.len() > CLASSES_MAX
     }
 }
 

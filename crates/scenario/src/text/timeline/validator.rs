@@ -12,9 +12,9 @@ use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::Time;
 
-/// Maximum number of node classes (see `check_class_count`) that the active partitions may distinguish. The engine stores the
-/// classes in a 64-bit mask.
-const CLASSES_MAX: usize = 64;
+/// Maximum number of node classes (see `check_class_count`) that the active partitions may distinguish. As in the engine, these are
+/// the 64 groups of one partition, and whatever is in none.
+const CLASSES_MAX: usize = 65;
 
 /// A state that a node can be in. A node can be in several at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -446,7 +446,7 @@ impl<'a> TimelineValidator<'a> {
         }
         for boundary in boundaries {
             classes.insert(class_of(boundary));
-            if classes.len() > CLASSES_MAX || self.partitions.len() > CLASSES_MAX {
+            if classes.len() > CLASSES_MAX || self.partitions.len() >= CLASSES_MAX {
                 return Err(parsed.action_value.problem(format!(
                     "the active partitions at {} split nodes and clients into more than {CLASSES_MAX} classes; heal some of them earlier",
                     parsed.entry.at
