@@ -2,6 +2,7 @@
 //! constant column is stored as one value, and its consumers handle all of its rows at once.
 
 use std::iter::{Chain, Map, RepeatN, repeat_n};
+use std::ops::Range;
 
 /// An `Option<f64>` in eight bytes. Cells are equal if their bits are, so 0.0 differs from -0.0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,6 +46,14 @@ impl Cells {
         match self {
             Cells::Constant { cell, .. } => cell.value(),
             Cells::Varying(cells) => cells[index].value(),
+        }
+    }
+
+    /// The cells of some consecutive rows.
+    pub fn slice(&self, rows: Range<usize>) -> Cells {
+        match self {
+            Cells::Constant { cell, .. } => Cells::Constant { cell: *cell, len: rows.len() },
+            Cells::Varying(cells) => cells[rows].to_vec().into(),
         }
     }
 

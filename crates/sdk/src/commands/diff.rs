@@ -73,7 +73,8 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
             names.push(text.clone());
         }
     }
-    let settings: Vec<String> = before.points().into_iter().filter(|point| after.points().contains(point)).collect();
+    let later_points = ChunkSet::from_iter(after.points());
+    let settings: Vec<String> = before.points().into_iter().filter(|point| later_points.contains(point)).collect();
     if settings.is_empty() {
         return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
     }
@@ -144,7 +145,7 @@ fn compare_point(
     let (mut metrics, mut missing, mut estimates) = (Vec::new(), Vec::new(), Vec::new());
     let estimate = |runs: [&MeasuredRuns; 2]| MeasuredRuns::sides(runs, indices.iter().copied());
     for name in names {
-        let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
+        let is_stored = name == FAILED || sides.iter().all(|side| side.column_names().any(|column| column == name));
         let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| plan.defines_metric(name)));
         if is_stored && name != FAILOVER_LEADER && !(may_be_derived(name) && is_derived()) {
             let columns = match name.as_str() {
@@ -224,10 +225,10 @@ impl Unmatched {
     fn of(before: &StoredResult, after: &StoredResult, points: &[PointComparison]) -> Unmatched {
         let (old_columns, new_columns) = (before.columns(), after.columns());
         let is_unmatched = |name: &&String| !(old_columns.contains(name) && new_columns.contains(name));
-        let is_compared = |settings: &String| points.iter().any(|point| point.settings == *settings);
+        let compared = ChunkSet::from_iter(points.iter().map(|point| &point.settings));
         Unmatched {
             columns: old_columns.iter().chain(&new_columns).filter(is_unmatched).cloned().collect(),
-            points: before.points().into_iter().chain(after.points()).filter(|settings| !is_compared(settings)).collect(),
+            points: before.points().into_iter().chain(after.points()).filter(|settings| !compared.contains(settings)).collect(),
         }
     }
 }

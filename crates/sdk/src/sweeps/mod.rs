@@ -4,6 +4,7 @@
 #[cfg(feature = "parquet")]
 mod columns;
 pub(crate) mod comparisons;
+mod decoded;
 mod earlier_comparisons;
 pub(crate) mod failures;
 pub(crate) mod folder;

@@ -1,18 +1,16 @@
-//! Reads the rows (runs) of a sweep in order, in blocks. At most one part (Parquet file) is in memory at a time.
+//! Reads the rows (runs) of a sweep in order, in blocks. Only a few parts (Parquet files) are in memory at a time.
 
+use super::decoded::{DecodedPart, RecentParts};
 use super::folder::Folder;
-#[cfg(not(feature = "parquet"))]
-use super::part::PartRows;
 use super::part::{self, Part, PartError};
-#[cfg(feature = "parquet")]
-use super::part_rows::PartRows;
-use super::{resume_command, scenario_copy};
+use super::{resume_command, scenario_copy, varied_set_args};
 use crate::built_in::version::series;
 use crate::loading::Loader;
 use crate::loading::scenario_file::overrides;
 use crate::loading::stored_scenario::StoredScenario;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, print_to_stderr};
+use quorate_engine::collections::HashMap;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::stored::StoredComparisons;
@@ -25,8 +23,9 @@ use quorate_scenario::text::experiment::Design;
 use quorate_scenario::text::{Override, Source};
 use std::fmt::Display;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
 
@@ -41,6 +40,9 @@ pub(crate) struct Results {
     /// `None` if an earlier release began the sweep, or it lasts only as long as this command.
     pub(crate) scenario: Option<Arc<StoredScenario>>,
     pub(super) fresh: Option<Arc<Fresh>>,
+    pub(super) recent_parts: Arc<RecentParts>,
+    /// The first point with each [text of settings](Results::settings).
+    pub(super) point_numbers: Arc<OnceLock<HashMap<String, u64>>>,
 }
 
 /// A sweep that this command has just run.
@@ -95,7 +97,8 @@ impl Results {
         {
             manifest.file = copy.path().to_text();
         }
-        Ok(Results { manifest, loader: loader.clone(), folder, comparisons, scenario, fresh: None })
+        let (recent_parts, point_numbers) = (Arc::default(), Arc::default());
+        Ok(Results { manifest, loader: loader.clone(), folder, comparisons, scenario, fresh: None, recent_parts, point_numbers })
     }
 
     /// Fails if a part is missing, or if the folder contains a Parquet file that is not a part.
@@ -130,6 +133,17 @@ impl Results {
     /// `None` unless this command has just run the sweep.
     pub(crate) fn fresh_sweep(&self) -> Option<&Sweep> {
         self.fresh.as_ref().map(|fresh| &*fresh.sweep)
+    }
+
+    /// The settings of a point, such as `nodes=3 network.loss=0.1`.
+    pub(super) fn settings(&self, point: u64) -> String {
+        varied_set_args(&self.manifest, point).join(" ")
+    }
+
+    /// The point with these [settings](Results::settings), or else the first.
+    pub(super) fn point_number(&self, settings: &str) -> u64 {
+        let numbers = || (0..self.manifest.points()).rev().map(|point| (self.settings(point), point)).collect();
+        self.point_numbers.get_or_init(numbers).get(settings).copied().unwrap_or(0)
     }
 
     /// The scenario at a point, if it can still be read.
@@ -205,19 +219,9 @@ pub(crate) struct Reader<'r> {
     results: &'r Results,
     columns: Vec<usize>,
     row: u64,
-    part: Option<OpenPart>,
+    part: Option<Arc<DecodedPart>>,
     /// A point, and what stands in for the notes that an earlier release did not store there.
     assumed_notes: Option<(u64, RunNotes)>,
-}
-
-struct OpenPart {
-    part_index: u64,
-    rows: PartRows,
-    /// The number of the next row that `rows` returns.
-    next_row: u64,
-    file: Part,
-    /// Decoded on first use.
-    evidence: Option<Evidence>,
 }
 
 impl Reader<'_> {
@@ -227,36 +231,34 @@ impl Reader<'_> {
 
     /// Reads the next block of rows, all from the same point and part. Returns `None` once the reader reaches row `end`.
     pub(crate) fn next(&mut self, end: u64) -> Result<Option<Rows>, CliError> {
-        self.read_block(end, PartRows::next)
+        self.read_block(end, DecodedPart::rows)
     }
 
     /// Like [`Reader::next`], but returns only the metrics, by column, which is faster.
     pub(crate) fn values(&mut self, end: u64) -> Result<Option<Vec<Cells>>, CliError> {
-        self.read_block(end, PartRows::values)
+        self.read_block(end, DecodedPart::values)
     }
 
     /// Opens the part of the next row, unless it is open.
     pub(crate) fn open_part(&mut self) -> Result<(), CliError> {
         let manifest = &self.results.manifest;
-        let part_index = manifest.partitioning.part_of(self.row);
-        if self.part.as_ref().is_some_and(|open| open.part_index == part_index && open.next_row <= self.row) {
+        let index = manifest.partitioning.part_of(self.row);
+        if self.part.as_ref().is_some_and(|open| open.index == index) {
             return Ok(());
         }
-        self.part = None;
-        let (file, next_row) = (self.results.part(part_index)?, manifest.partitioning.rows_of(part_index).start);
-        let rows =
-            file.read(manifest, next_row, &self.columns).map_err(|error| self.results.unreadable_part(part_index, &error))?;
-        self.part = Some(OpenPart { part_index, rows, next_row, file, evidence: None });
+        // A reader that passes through the sweep will not return, and so needs only one part in memory.
+        if let Some(previous) = self.part.take().filter(|previous| previous.index + 1 == index) {
+            self.results.recent_parts.forget(previous.index);
+        }
+        let read = || self.results.part(index).map(|file| DecodedPart::new(manifest, index, file));
+        self.part = Some(self.results.recent_parts.get(index, read)?);
         Ok(())
     }
 
     /// The evidence of the open part, which is that of the last block. `None` if an earlier release wrote the part.
-    pub(crate) fn evidence(&mut self) -> Result<Option<&Evidence>, CliError> {
-        let Some(open) = &mut self.part else { return Ok(None) };
-        if open.evidence.is_none() {
-            open.evidence = open.file.evidence().map_err(|error| self.results.unreadable_part(open.part_index, &error))?;
-        }
-        Ok(open.evidence.as_ref())
+    pub(crate) fn evidence(&self) -> Result<Option<&Evidence>, CliError> {
+        let Some(open) = &self.part else { return Ok(None) };
+        open.evidence().map_err(|error| self.results.unreadable_part(open.index, &error))
     }
 
     /// Adds to the last block what turns its rows back into runs.
@@ -267,7 +269,7 @@ impl Reader<'_> {
         if !has_notes && self.assumed_notes.as_ref().is_none_or(|(known, _)| *known != point) {
             self.assumed_notes = Some((point, RunNotes::of_earlier_release(self.results.plan(point).as_ref())));
         }
-        let evidence = self.part.as_ref().and_then(|open| open.evidence.as_ref());
+        let evidence = self.evidence()?;
         let assumed_notes = self.assumed_notes.as_ref().map_or(&*UNUSED, |(_, notes)| notes);
         Ok(StoredBlock { rows, columns: &self.columns, evidence, assumed_notes })
     }
@@ -286,12 +288,11 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and
-    /// skips rows before `self.row`.
-    fn read_block<T, E: Display>(
+    /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary.
+    fn read_block<T>(
         &mut self,
         end: u64,
-        mut read: impl FnMut(&mut PartRows, usize) -> Result<T, E>,
+        read: impl Fn(&DecodedPart, &Manifest, &[usize], Range<u64>) -> Result<T, String>,
     ) -> Result<Option<T>, CliError> {
         let manifest = &self.results.manifest;
         if self.row >= end {
@@ -304,15 +305,9 @@ impl Reader<'_> {
             .min(manifest.partitioning.rows_of(current_part).end)
             .min(self.row + BLOCK_ROWS_MAX);
         self.open_part()?;
-        let open_part = self.part.as_mut().expect("the part was just opened");
-        while open_part.next_row < self.row {
-            let skipped_rows = (self.row - open_part.next_row).min(BLOCK_ROWS_MAX);
-            open_part.rows.values(skipped_rows as usize).map_err(|error| self.results.unreadable_part(current_part, &error))?;
-            open_part.next_row += skipped_rows;
-        }
-        let block = read(&mut open_part.rows, (end - self.row) as usize)
+        let part = self.part.as_ref().expect("the part was just opened");
+        let block = read(part, manifest, &self.columns, self.row..end)
             .map_err(|error| self.results.unreadable_part(current_part, &error))?;
-        open_part.next_row = end;
         self.row = end;
         Ok(Some(block))
     }
@@ -321,7 +316,7 @@ impl Reader<'_> {
     pub(crate) fn check_digest(&self, digest: Digest) -> Result<(), CliError> {
         match &self.part {
             Some(open) if open.file.digest != digest.to_string() => {
-                Err(self.results.unreadable_part(open.part_index, &"the rows do not match the stored digest"))
+                Err(self.results.unreadable_part(open.index, &"the rows do not match the stored digest"))
             }
             _ => Ok(()),
         }

@@ -2,7 +2,6 @@
 
 use super::judge::PointExpectations;
 use super::read::{Reader, Results};
-use super::varied_set_args;
 use crate::loading::{Loader, RunResult};
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
@@ -15,7 +14,7 @@ use quorate_scenario::metrics;
 use quorate_scenario::plan::Plan;
 use serde_json::Value;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 #[derive(Clone)]
@@ -105,7 +104,7 @@ impl StoredResult {
             StoredResult::Runs { report, .. } => {
                 format!("{} --out report.html", loader.command_start("report", report).join(" "))
             }
-            StoredResult::Sweep(results) => super::replay_command(loader, &results.manifest, point_number(results, point), seed),
+            StoredResult::Sweep(results) => super::replay_command(loader, &results.manifest, results.point_number(point), seed),
         }
     }
 
@@ -131,15 +130,20 @@ impl StoredResult {
     pub(crate) fn points(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { .. } => vec![String::new()],
-            StoredResult::Sweep(results) => (0..results.manifest.points()).map(|point| settings(results, point)).collect(),
+            StoredResult::Sweep(results) => (0..results.manifest.points()).map(|point| results.settings(point)).collect(),
         }
     }
 
     pub(crate) fn columns(&self) -> Vec<String> {
-        match self {
-            StoredResult::Runs { columns, .. } => columns.clone(),
-            StoredResult::Sweep(results) => results.manifest.columns.iter().map(|column| column.name.clone()).collect(),
-        }
+        self.column_names().map(String::from).collect()
+    }
+
+    pub(crate) fn column_names(&self) -> impl Iterator<Item = &str> {
+        let (of_runs, of_sweep) = match self {
+            StoredResult::Runs { columns, .. } => (&columns[..], &[][..]),
+            StoredResult::Sweep(results) => (&[][..], &results.manifest.columns[..]),
+        };
+        of_runs.iter().chain(of_sweep.iter().map(|column| &column.name)).map(String::as_str)
     }
 
     /// The runs of a point, in the order of the file.
@@ -170,7 +174,7 @@ impl StoredResult {
     pub(crate) fn plan(&self, loader: &Loader, point: &str) -> Option<Plan> {
         match self {
             StoredResult::Runs { report, .. } => RunResult::read_without_warning(loader, report).ok().map(|result| result.plan),
-            StoredResult::Sweep(results) => results.plan(point_number(results, point)),
+            StoredResult::Sweep(results) => results.plan(results.point_number(point)),
         }
     }
 
@@ -185,7 +189,7 @@ impl StoredResult {
                     .collect())
             }
             StoredResult::Sweep(results) => {
-                let stored = PointExpectations::read(results, &mut results.reader(Vec::new()), point_number(results, point))?;
+                let stored = PointExpectations::read(results, &mut results.reader(Vec::new()), results.point_number(point))?;
                 Ok(stored.into_iter().flat_map(|stored| stored.applied).map(|it| [it.name, it.text]).collect())
             }
         }
@@ -205,9 +209,9 @@ impl StoredResult {
             StoredResult::Runs { .. } => metrics::unit_of(loader.registry.iter(), name),
             StoredResult::Sweep(results) => Some(results.manifest.columns[index].unit),
         };
-        let columns = self.columns().iter().enumerate().map(|(index, name)| (name.clone(), unit_of(index, name))).collect();
+        let columns = self.column_names().enumerate().map(|(index, name)| (name.to_string(), unit_of(index, name))).collect();
         let stored = match (self, plan) {
-            (StoredResult::Sweep(results), None) => results.stored_measure(point_number(results, point), text),
+            (StoredResult::Sweep(results), None) => results.stored_measure(results.point_number(point), text),
             _ => None,
         };
         let mut runs = stored.map_or_else(|| MeasuredRuns::new(text, columns, plan), Ok).map_err(CliError::Input)?;
@@ -220,7 +224,7 @@ impl StoredResult {
             let not_stored =
                 || CliError::Input("the result lacks the latencies of single operations; quorate sweep stores them".to_string());
             let StoredResult::Sweep(results) = self else { return Err(not_stored()) };
-            let ((mut reader, end), number) = (reader(results, point, Vec::new()), point_number(results, point));
+            let ((mut reader, end), number) = (reader(results, point, Vec::new()), results.point_number(point));
             while let Some(block) = reader.next(end)? {
                 let evidence = reader.evidence()?.ok_or_else(not_stored)?;
                 (block.first..)
@@ -232,7 +236,7 @@ impl StoredResult {
     }
 
     pub(crate) fn column(&self, point: &str, name: &str) -> Result<Column, CliError> {
-        let index = self.columns().iter().position(|column| column == name);
+        let index = self.column_names().position(|column| column == name);
         let index = index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
         Ok(self.read_columns(point, vec![index])?.remove(0))
     }
@@ -258,18 +262,9 @@ pub(crate) fn read_report(file: &Path) -> Option<Value> {
     serde_json::from_slice(&std::fs::read(file).ok()?).ok()
 }
 
-/// The settings of a point, such as `nodes=3 network.loss=0.1`.
-fn settings(results: &Results, point: u64) -> String {
-    varied_set_args(&results.manifest, point).join(" ")
-}
-
-fn point_number(results: &Results, point: &str) -> u64 {
-    (0..results.manifest.points()).find(|number| settings(results, *number) == point).unwrap_or(0)
-}
-
 /// Returns a reader positioned at the first row of a point, and the row at which the point ends.
 fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader<'r>, u64) {
-    let rows = results.manifest.rows_of(point_number(results, point));
+    let rows = results.manifest.rows_of(results.point_number(point));
     let mut reader = results.reader(columns);
     reader.seek(rows.start);
     (reader, rows.end)
@@ -279,20 +274,23 @@ fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader
 fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
     crate::files::protect_input(path)?;
     let file = File::open(path).map_err(|error| CliError::io("read", path, &error))?;
-    let mut documents = Vec::new();
-    if path.extension().is_some_and(|extension| extension == "jsonl") {
-        for (line_index, line) in BufReader::new(file).lines().enumerate() {
-            let line = line.map_err(|error| CliError::io("read", path, &error))?;
-            if !line.trim().is_empty() {
-                documents.push((line_index + 1, serde_json::from_str::<Value>(line.trim_start_matches('\u{feff}'))));
-            }
-        }
-    } else {
-        documents.push((1, serde_json::from_reader(BufReader::new(file))));
-    }
+    // Each document is parsed only when the one before it has been reduced to its numbers.
+    let documents: Box<dyn Iterator<Item = io::Result<String>>> =
+        match path.extension().is_some_and(|extension| extension == "jsonl") {
+            true => Box::new(BufReader::new(file).lines()),
+            false => Box::new(std::iter::once(io::read_to_string(file))),
+        };
     let (mut rows, mut columns, mut values): (_, Vec<String>, Vec<Vec<Option<f64>>>) = (Vec::new(), Vec::new(), Vec::new());
     let mut seeds = ChunkSet::new();
-    for (line_number, document) in documents {
+    for (line_number, text) in (1..).zip(documents) {
+        let text = text.map_err(|error| match error.kind() {
+            io::ErrorKind::InvalidData => CliError::Input(format!("{}:{line_number}: invalid JSON: {error}", path.to_text())),
+            _ => CliError::io("read", path, &error),
+        })?;
+        if text.trim().is_empty() {
+            continue;
+        }
+        let document = serde_json::from_str::<Value>(text.trim_start_matches('\u{feff}'));
         let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.to_text()));
         let document = document.map_err(|error| input_error(format!("invalid JSON: {error}")))?;
         let text = |key: &str| document[key].as_str().map(str::to_string);
