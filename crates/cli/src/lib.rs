@@ -139,6 +139,67 @@
 //! assert_eq!(settings.mistake, Some(Mistake::NoResend));
 //! ```
 //!
+//! ## Checks and state
+//!
+//! Each check names its judge, and each variable is a field. The compiler rejects a misspelt event, and checks that no actor uses.
+//!
+//! ```
+//! use quorate::prelude::*;
+//!
+//! #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
+//! enum Event {
+//!     /// has won an election
+//!     Elected { term: u64 },
+//! }
+//!
+//! #[derive(Clone, Copy, Checks)]
+//! #[checks(of = Node)]
+//! enum Rule {
+//!     /// No term has two leaders.
+//!     #[check(monitor, facts = [Event::Elected])]
+//!     OneLeader,
+//! }
+//!
+//! #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+//! struct Terms(BTreeSet<u64>);
+//!
+//! impl Monitor<Node> for Terms {
+//!     fn fact(&mut self, _: &(), node: NodeId, event: &Event) -> Result<(), PropertyViolation> {
+//!         let Event::Elected { term } = *event;
+//!         require(self.0.insert(term), Rule::OneLeader, || format!("{node} is the second leader of term {term}"))
+//!     }
+//! }
+//!
+//! #[derive(Clone, PartialEq, Eq, Hash, Debug, NodeState)]
+//! struct Node {
+//!     /// The nodes that have voted for this one.
+//!     #[state]
+//!     votes: BTreeSet<NodeId>,
+//! }
+//!
+//! impl Actor for Node {
+//!     type Fact = Event;
+//!     type Monitor = Terms;
+//!     const RULES: Rules<Self> = Rule::ALL;
+//!     show_state!();
+//!     // …
+//! #   type Options = ();
+//! #   type Message = NoMessage;
+//! #   type Timer = NoTimer;
+//! #   type Record = ();
+//! #   type Request = ();
+//! #   type Response = ();
+//! #   fn new(node: NodeId, _: u32, _: &()) -> Node { Node { votes: BTreeSet::from([node]) } }
+//! #   fn recover(&mut self, _: &mut Context<'_, Node>, _: &[()]) {}
+//! #   fn message(&mut self, _: &mut Context<'_, Node>, _: NodeId, _: NoMessage) {}
+//! #   fn timer(&mut self, _: &mut Context<'_, Node>, _: NoTimer) {}
+//! #   fn request(&mut self, _: &mut Context<'_, Node>, _: OpId, _: ()) {}
+//! }
+//!
+//! assert_eq!(Rule::OneLeader.name(), "one-leader");
+//! assert_eq!(Node::new(NodeId(2), 3, &()).declared_state(&()).to_string(), "votes [n2]");
+//! ```
+//!
 //! ## Metrics that handlers observe
 //!
 //! Handlers pass values to [`Context::observe`](prelude::Context::observe). Each variant gives eight metrics.
@@ -186,7 +247,8 @@ use quorate_sdk::install_bundle;
 pub use quorate_sdk::serde_json;
 #[doc(inline)]
 pub use quorate_sdk::{
-    Footprint, Registry, ScenarioRun, ScenarioTest, checkers, engine, harness, library, objects, prelude, problems,
+    Footprint, Registry, ScenarioRun, ScenarioTest, checkers, costs, engine, harness, invariants, judge, library, objects,
+    options, prelude, problems, registry, retransmission,
 };
 use std::path::Path;
 use std::process::ExitCode;

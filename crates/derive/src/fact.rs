@@ -14,6 +14,7 @@ const EXPECTED_ARGUMENTS: &str = "expected a name in quotes, `becomes_leader` (o
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let (mut kinds, mut names, mut kind_arms) = (Vec::new(), UniqueNames::of("facts"), TokenStream::new());
     let (mut unstored_variants, mut leadership_arms, mut summary_arms) = (Vec::new(), TokenStream::new(), TokenStream::new());
+    let mut kinds_by_variant = TokenStream::new();
     for variant in variants(input, "facts")? {
         let ident = &variant.ident;
         let (mut name, mut is_named, mut leads, mut term_field) = (kebab_case(ident), true, false, None);
@@ -52,6 +53,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             names.add(&name, variant)?;
             let (index, summary) = (kinds.len(), required_doc_comment(&variant.attrs, variant)?);
             kinds.push(quote! { ::quorate::derived::FactKind { name: #name, summary: #summary, leads: #leads } });
+            kinds_by_variant.extend(quote! { (stringify!(#ident), #name), });
             kind_arms.extend(quote! { Self::#ident { .. } => Some(#index), });
         } else {
             kind_arms.extend(quote! { Self::#ident { .. } => None, });
@@ -71,6 +73,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let fields_arms = variants(input, "facts")?.map(fields_arm);
     let items = quote! {
         const KINDS: &'static [::quorate::derived::FactKind] = &[#(#kinds),*];
+        const KINDS_BY_VARIANT: &'static [(&'static str, &'static str)] = &[#kinds_by_variant];
 
         fn kind(&self) -> Option<usize> {
             match self { #kind_arms }

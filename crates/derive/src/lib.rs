@@ -7,12 +7,14 @@
 #![warn(missing_docs)]
 
 mod attribute;
+mod checks;
 mod choice;
 mod fact;
 mod fields;
 mod message;
 mod metric;
 mod metrics;
+mod node_state;
 mod options;
 #[cfg(test)]
 mod tests;
@@ -91,10 +93,51 @@ pub fn derive_fact(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), fact::derive)
 }
 
+/// Declares the checks of a protocol, each as a variant of an enum that is `Copy`. `#[checks(of = Node)]` names the actor, which must
+/// have `const RULES: Rules<Self> = Rule::ALL;`. For several actors, write `#[checks(of = A: Trait)]`.
+///
+/// A check is named after its variant, and its doc comment states the property. `#[check(…)]` must name one judge:
+///
+/// - `monitor`: the actor's `Monitor`, which returns `Err(Rule::Variant.violated(evidence))`.
+/// - `at_end = path`: a function `fn(&RunView<'_, Node>, &Report) -> impl IntoFinding`, which sees the finished run.
+/// - `invariant = Type`: an `Invariant`, which sees each message and reply.
+/// - `durable_state = Type`, `leader_actions = Type`: the checks `durable-promises` and `leader-actions`. They need no doc comment.
+/// - `report`: `Declaration::report` calls `report.judge(Rule::Variant, …)`. In a run in which it does not, the check is undecided.
+///
+/// It also accepts:
+///
+/// - `facts = [Event::Elected]`, `messages = [Message::Vote]`, or `cases = Requests` (or another variant of `Cases`): what the
+///   check judges. In a run without any of these, the check does not count as held. A list may instead have kinds in quotes.
+/// - `timed`: the result depends on when things happen, so an exhaustive search does not cover the check.
+/// - `"name"` or `name = CONSTANT`: overrides the name. `shared = INFO` takes the name and the property from a `CheckInfo`.
+///
+/// The enum gets the methods `name` and `violated`, and can stand wherever a `Report` takes a check.
+#[proc_macro_derive(Checks, attributes(checks, check))]
+pub fn derive_checks(input: TokenStream) -> TokenStream {
+    expand(parse_macro_input!(input as DeriveInput), checks::derive)
+}
+
+/// Declares the fields with `#[state]` as a node's variables, which the viewer shows and measures read. Write `show_state!();` in
+/// `impl Actor`.
+///
+/// A variable is named after its field, and its doc comment becomes the help text. Numbers, texts, ids, options, tuples, vectors,
+/// sets, maps and a `Machine` keep their structure, as does a type that derives `Wire`. Any other type is shown as its `Debug`
+/// text. `#[state(…)]` accepts:
+///
+/// - `"name"`: overrides the name.
+/// - `with = path`: a function that converts a reference to the field, such as `Vec::len`.
+/// - `decision`: the first value at any node is that of all nodes for ever.
+/// - `initial`: a scenario's `[initial]` may give the variable. Implement `Actor::initial_disks` too.
+#[proc_macro_derive(NodeState, attributes(state))]
+pub fn derive_node_state(input: TokenStream) -> TokenStream {
+    expand(parse_macro_input!(input as DeriveInput), node_state::derive)
+}
+
 /// Implements `Variants` for an enum of planted mistakes: deliberate bugs that a check must catch.
 ///
 /// Scenarios select a mistake by its variant's name, and its doc comment becomes the help text.
-/// `#[variant("name", caught_by = "check")]` overrides the name (optional) and names the check that must catch the mistake.
+/// `#[variant("name", caught_by = Rule::Check)]` overrides the name (optional) and names the check that must catch the mistake. A
+/// check that the protocol does not declare itself is named in quotes: `caught_by = "linearizable"`.
 ///
 /// `#[exempt(worlds = "reason", search = "reason", only = ["protocol"])]` says which of a family's shared tests cannot expose the
 /// mistake, and why; see `Exemption`. Each argument is optional.
@@ -128,12 +171,13 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 ///
 /// - `default = …`: required. The type of the field determines the kind of option: `bool`, an unsigned integer, `f64`, a
 ///   duration in nanoseconds (an integer with a default such as `"100ms"`), `RandomDuration`, or an enum that derives `Choice`.
+///   The default of a choice is a variant, or its name in quotes.
 ///   The default of a `RandomDuration` is `"5ms"`, `exponential(mean)`, `uniform(low, high)`, `lognormal(median, p99)`,
 ///   `normal(mean, stddev)` or `pareto(scale, shape)`, such as `uniform("1ms", "9ms")`. Scenarios can set any latency distribution.
 /// - `range = 1..=100`: the inclusive range of valid integers, floats or durations. Required for integers and floats.
 /// - `name = "…"`: overrides the name used in scenarios.
 /// - `when = …`: the condition under which the option, or each option of a group, has an effect, such as
-///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::harness::options::conditions`. A scenario that sets
+///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::options::conditions`. A scenario that sets
 ///   the option without it gets a warning.
 /// - `tunes = ResendInterval`: a variant of `Tuning`, so that a report names the option if it makes a run slow or costly.
 ///   The default of a `ResendInterval` also rises with the round trip.
@@ -146,7 +190,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 ///
 /// `#[options(finalize = path)]` on the struct names a function that fills in computed fields and validates combinations:
 /// `fn(&mut Options, &Job) -> Result<(), OptionError>`. `#[options(table = "KEY.NAME")]` declares the options of tables that the
-/// scenario names; see `quorate::harness::options::Tables`.
+/// scenario names; see `quorate::options::Tables`.
 #[proc_macro_derive(Options, attributes(option, options))]
 pub fn derive_options(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), options::derive)
@@ -159,7 +203,7 @@ pub fn derive_options(input: TokenStream) -> TokenStream {
 /// The body must not `return`, and has these statements:
 ///
 /// - `count!("name", value)`, and likewise `number!`, `share!`, `bytes!`, `seconds!` and `latency!`; see
-///   `quorate::harness::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
+///   `quorate::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
 ///   With `#[harm]` after the doc comment, the short report shows the metric whenever it is not 0.
 /// - `fact_count!("name", &report.outcome, "kind")`: another name for the measure `facts(kind = …)`.
 /// - `shared!(INFO, value)`: a metric that a constant of the type `MetricInfo` declares.

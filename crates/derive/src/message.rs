@@ -34,6 +34,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     };
     let (mut kinds, mut names) = (Vec::new(), UniqueNames::of("message kinds"));
     let (mut kind_arms, mut wire_arms) = (Vec::new(), TokenStream::new());
+    let mut kinds_by_variant = TokenStream::new();
     for variant in variants {
         let name = &variant.ident;
         if embedded_type(variant)?.is_some() {
@@ -52,6 +53,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             } else {
                 kind_arms.push(arm)
             }
+            let kind_name = &kind.name;
+            kinds_by_variant.extend(quote! { (stringify!(#name), #kind_name), });
             kinds.push(kind);
         }
         kind_arms.extend(fallback);
@@ -76,6 +79,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let encoding = (!has_own_wire).then(|| wire::implementation(input, &quote! { match self { #wire_arms } })).transpose()?;
     let items = quote! {
         const KINDS: &'static [::quorate::derived::MessageKind] = #all_kinds;
+        const KINDS_BY_VARIANT: &'static [(&'static str, &'static str)] = &[#kinds_by_variant];
 
         #[inline]
         fn kind(&self) -> usize {

@@ -196,13 +196,14 @@ impl ScenarioOption {
             return Err(Error::new_spanned(field, "an option needs a default: `#[option(default = …)]`"));
         };
         let (field_type, value, doc) = (&field.ty, &default.value, required_doc_comment(&field.attrs, field)?);
-        let duration = literal_text(&value.to_string());
+        let text = literal_text(&value.to_string());
         let value_type = match field_type.to_token_stream().to_string().as_str() {
             "bool" => ValueType::Flag,
             "f64" => ValueType::Float,
             "f32" => return Err(Error::new_spanned(field_type, "a float option has the type `f64`")),
             path if path.rsplit(' ').next() == Some("RandomDuration") => ValueType::Distribution,
-            _ if duration.is_some() => ValueType::Duration,
+            "Nanos" | "u64" if text.is_some() => ValueType::Duration,
+            _ if text.as_ref().is_some_and(|text| text.starts_with(|first: char| first.is_ascii_digit())) => ValueType::Duration,
             "u8" | "u16" | "u32" | "u64" | "usize" => ValueType::Integer,
             _ => ValueType::Choice,
         };
@@ -228,7 +229,7 @@ impl ScenarioOption {
             ValueType::Duration => {
                 // The default range is 100 µs to 1 hour.
                 let (low, high) = range.unwrap_or((quote! { 100_000 }, quote! { 3_600_000_000_000 }));
-                let nanos = parse_duration(default, &duration.unwrap_or_default())?;
+                let nanos = parse_duration(default, &text.unwrap_or_default())?;
                 require_in_range(default, &nanos.to_token_stream(), &low, &high)?;
                 (field_of(quote! { Duration { low: #low, high: #high, default: #nanos } }), quote! { values.duration(#name) })
             }
@@ -244,7 +245,11 @@ impl ScenarioOption {
             }
             ValueType::Choice => {
                 let choices = quote! { <#field_type as ::quorate::derived::Choices>::CHOICES };
-                let field = field_of(quote! { Choice { choices: #choices, default: <#field_type>::name(&#value) } });
+                let default = match text {
+                    Some(_) => quote! { ::quorate::derived::choice_named(#choices, #value) },
+                    None => quote! { <#field_type>::name(&#value) },
+                };
+                let field = field_of(quote! { Choice { choices: #choices, default: #default } });
                 (field, quote! { ::quorate::derived::read_choice(values, #name) })
             }
         };

@@ -1,6 +1,6 @@
 //! Tests the compile errors that invalid declarations produce.
 
-use crate::{choice, fact, message, metric, options, timer, variant};
+use crate::{checks, choice, fact, message, metric, node_state, options, timer, variant};
 use proc_macro2::TokenStream;
 use syn::{DeriveInput, Result};
 
@@ -121,4 +121,31 @@ fn invalid_metrics_are_rejected() {
     ] {
         assert_rejected(metric::derive, &format!("enum Measure {{ {variants} }}"), expected);
     }
+}
+
+#[test]
+fn a_check_needs_exactly_one_judge() {
+    let judges = checks::JUDGES;
+    for (variants, expected) in [
+        ("/** A. */ Safe", format!("nothing judges this check; add `#[check(…)]` with {judges}")),
+        ("/** A. */ #[check(timed)] Safe", format!("nothing judges this check; add `#[check(…)]` with {judges}")),
+        ("/** A. */ #[check(monitor, report)] Safe", "a check has one judge; declare a second check for this one".to_string()),
+        (
+            "/** A. */ #[check(monitor, facts = [])] Safe",
+            "expected a list of variants, such as `facts = [Fact::Variant]`".to_string(),
+        ),
+        (
+            r#"/** A. */ #[check(monitor)] Safe, /** B. */ #[check("safe", report)] Live"#,
+            "two checks have the name `safe`".to_string(),
+        ),
+    ] {
+        assert_rejected(checks::derive, &format!("#[checks(of = Node)] enum Rule {{ {variants} }}"), &expected);
+    }
+    assert_rejected(checks::derive, "enum Rule {}", "name the actor whose checks these are: `#[checks(of = Node)]`");
+}
+
+#[test]
+fn variables_have_distinct_names() {
+    let node = r#"struct Node { /** A. */ #[state] term: u64, /** B. */ #[state("term")] view: u64 }"#;
+    assert_rejected(node_state::derive, node, "two variables have the name `term`");
 }

@@ -15,7 +15,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         for argument in arguments(&variant.attrs, "variant")?.into_iter().flatten() {
             match argument.text() {
                 Some(text) => name = text,
-                None if argument.name == "caught_by" => caught_by = Some(argument.value),
+                None if argument.name == "caught_by" => caught_by = Some(check_name(argument.value)),
                 None => return Err(argument.error("expected a name in quotes, or `caught_by = check`")),
             }
         }
@@ -41,6 +41,18 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
     };
     Ok(implement(input, "Variants", items))
+}
+
+/// The name of a check that is given as a variant, such as `Rule::OneLeader`. Any other expression is a name already.
+fn check_name(check: TokenStream) -> TokenStream {
+    let path = syn::parse2::<syn::Path>(check.clone()).ok();
+    let last_segment = path.and_then(|path| Some(path.segments.last()?.ident.to_string()));
+    let is_variant = last_segment.is_some_and(|name| name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase));
+    if is_variant {
+        quote! { #check.name() }
+    } else {
+        check
+    }
 }
 
 /// Reads the `#[exempt]` attributes of a mistake.

@@ -39,7 +39,7 @@ mod drivers;
 // The modules that other crates use.
 pub use base::{
     abridge, collections, datum, fact, fact_fields, groups, histogram, id, latency, link, message, meter, operation_status,
-    queue, random, signature, spread, time, timers, wire,
+    panics, queue, random, signature, spread, time, timers, wire,
 };
 pub use config::{
     connectivity, cuts, event_queries, exploration, fault, moment_watcher, monitoring_settings, named_steps, nemesis, script,
@@ -51,7 +51,9 @@ pub use measure::{
     convergence, deliveries, events, headlines, leaders, ledger, monitoring, omissions, outcome, periods, retries, timer_storm,
     waiting,
 };
-pub use protocol::{actions, actor, context, counters, finding, monitor, observations, stalls, state_summary, wait_causes};
+pub use protocol::{
+    actions, actor, context, counters, finding, monitor, observations, rules, stalls, state_summary, wait_causes,
+};
 pub use record::{event_log, trace, waits};
 
 pub use base::closed_form::ClosedForm;

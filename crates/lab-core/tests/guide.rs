@@ -7,6 +7,7 @@ use quorate_harness::prelude::{Declaration, Protocol};
 use quorate_harness::registry::Registry;
 use quorate_lab_core::guide::Guide;
 use quorate_run::run::Verify;
+use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::{Files, Source};
 
@@ -71,10 +72,12 @@ fn marks_lead_a_search_to_a_bug_of_one_run_in_a_million() {
         while let batch @ [_, ..] = &guide.next_batch()[..] {
             for trial in batch {
                 runs += 1;
-                match trial.run(&plan, Verify::IfExpected) {
-                    Ok(result) => guide.add_run(trial.clone(), &result),
-                    Err(failure) => return failure.message.contains("the top of the ladder").then_some(runs),
+                let result = trial.run(&plan, Verify::IfExpected).unwrap();
+                // The protocol has no checks, so only its panic fails a run.
+                if result.verdict == VerdictStatus::Failed {
+                    return Some(runs);
                 }
+                guide.add_run(trial.clone(), &result);
             }
         }
         None

@@ -48,7 +48,6 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     source: "Kingsbury, Maelstrom: a workbench for writing toy implementations of distributed systems",
     options: FIELDS,
     checks: &CHECKS,
-    cases: judge::CASES,
     records: true,
     facts: NodeFact::KINDS,
     metrics: &judge::METRICS,

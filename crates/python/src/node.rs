@@ -402,8 +402,8 @@ impl Actor for Node {
         session.class.protocol.facts
     }
 
-    fn monitored_properties(session: &Shared) -> &'static [&'static str] {
-        &session.class.searched
+    fn monitored_properties(session: &Shared) -> Vec<&'static str> {
+        session.class.searched.clone()
     }
 
     fn new_monitor(session: &Shared) -> Invariants {

@@ -47,6 +47,7 @@ impl Declaration for Python {
     const NAME: &'static str = "a protocol in Python";
     const SUMMARY: &'static str = "";
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its class decides who leads");
+    const ANSWERS_FOR_PANICS: bool = false;
 
     fn converges(session: &Shared) -> bool {
         session.class.description.has_state

@@ -1,10 +1,9 @@
 //! Calls a plan's protocol, and traces its errors to the keys of the scenario.
 
 use crate::plan::Plan;
-use quorate_engine::fault::Behaviour;
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::RunError;
+use quorate_engine::panics::message_of;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::job::{ClientOperation, JobError};
@@ -93,26 +92,15 @@ fn keep_located(result: Result<(), RunFailure>) -> Result<(), RunFailure> {
     }
 }
 
-/// Calls into the protocol and converts a panic to an error, so that the report can name the seed.
+/// Calls into the protocol. A panic that the run has not turned into a violation becomes an error, so that it can name the seed.
 pub fn run_protocol<T>(plan: &Plan, run: impl FnOnce() -> Result<T, JobError>) -> Result<T, RunFailure> {
     match catch_unwind(AssertUnwindSafe(run)) {
         Ok(result) => result.map_err(|error| locate_failure(plan, error)),
         Err(panic) => {
-            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            let message = format!("the protocol {} panicked: {}", plan.protocol.name, text.unwrap_or("without a message"));
-            let note = if has_falsifying_nodes(plan) { FALSIFYING_NOTE } else { "" };
-            Err(RunFailure { is_panic: true, ..RunFailure::new("", message + note) })
+            let message = format!("the protocol {} panicked: {}", plan.protocol.name, message_of(&*panic));
+            Err(RunFailure { is_panic: true, ..RunFailure::new("", message) })
         }
     }
-}
-
-const FALSIFYING_NOTE: &str = "\nbyzantine nodes of this scenario falsify their messages, and a protocol that trusts a false field can \
-    panic. If it must tolerate liars, validate the field; otherwise choose another behaviour than falsifying";
-
-fn has_falsifying_nodes(plan: &Plan) -> bool {
-    let mut patterns = plan.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).map(|kind| &kind.pattern);
-    plan.timeline.iter().any(|scheduled| scheduled.fault.is_falsifying())
-        || patterns.any(|pattern| matches!(pattern, Pattern::Byzantine(Behaviour::Falsifying(_))))
 }
 
 /// Finds the scenario key that caused an error.

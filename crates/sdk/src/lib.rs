@@ -41,7 +41,9 @@ pub use quorate_harness::registry::{Footprint, Registry};
 #[doc(hidden)]
 pub use quorate_test::derived;
 #[doc(inline)]
-pub use quorate_test::{checkers, engine, harness, library, objects, prelude, problems};
+pub use quorate_test::{
+    checkers, costs, engine, harness, invariants, judge, library, objects, options, prelude, problems, registry, retransmission,
+};
 #[doc(no_inline)]
 pub use serde_json;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

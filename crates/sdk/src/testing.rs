@@ -150,8 +150,7 @@ impl ScenarioTest {
         let run = |index: u64| -> Result<ScenarioRun, CliError> {
             let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
             let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
-            let result = run_seed_row(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
-            Ok(ScenarioRun::from(result))
+            run_seed_row(plan, seed).and_then(ScenarioRun::new).map_err(|failure| scenario.run_error(seed, &failure))
         };
         expect_success(collect(self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run))
     }

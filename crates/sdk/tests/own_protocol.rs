@@ -2,6 +2,8 @@
 
 extern crate quorate_sdk as quorate;
 
+mod own_checks;
+
 use quorate::objects::register::{Register, Request, Response};
 use quorate::prelude::*;
 use quorate::{ScenarioTest, scenario};
@@ -74,10 +76,9 @@ fn panic_message(run: impl FnOnce()) -> String {
 #[test]
 fn a_panic_names_its_seed_and_the_command_that_replays_it() {
     let message = panic_message(|| unlucky_scenario().seeds(1_000).assert_holds());
-    assert!(message.contains("the protocol unlucky panicked: bad luck"), "{message}");
-    let replay = message.lines().last().unwrap();
-    let (command, seed) = replay.split_once(" --seed ").unwrap();
-    assert!(command.ends_with(" run tests/unlucky.toml"), "{message}");
+    assert!(message.contains("FAIL no-panics") && message.contains(": bad luck"), "{message}");
+    let (_, seed) = message.split_once(" run tests/unlucky.toml --seed ").expect(&message);
+    let seed = seed.lines().next().unwrap();
     // The reported seed panics, and no earlier seed does.
     assert!(panic_message(|| unlucky_scenario().set(&format!("seed={seed}")).seeds(1).assert_holds()).contains("bad luck"));
     if seed != "1" {

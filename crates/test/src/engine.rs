@@ -3,6 +3,12 @@
 #[doc(inline)]
 pub use quorate_engine::{Peers, SharedContent, actor::TimerRole, observations::Observations, random::Probability, show_fields};
 
+/// What the checks of outgoing messages see.
+pub mod actions {
+    #[doc(inline)]
+    pub use quorate_engine::actions::{Input, Reply, Step};
+}
+
 /// A node's log.
 pub mod disk {
     #[doc(inline)]

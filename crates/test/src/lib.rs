@@ -17,6 +17,8 @@ mod scenario_run;
 mod scenario_test;
 
 // The derives generate code that refers to this module.
+#[doc(inline)]
+pub use harness::{costs, invariants, judge, options, registry, retransmission};
 #[doc(hidden)]
 pub use quorate_harness::derived;
 #[doc(inline)]

@@ -1,7 +1,9 @@
 //! The measurements of one run, for `cargo test` tests of a protocol.
 
+use quorate_engine::panics::NO_PANICS;
 use quorate_run::measure::RunRow;
-use quorate_scenario::expect::VerdictStatus;
+use quorate_run::run::RunFailure;
+use quorate_scenario::expect::{RunResults, VerdictStatus};
 use quorate_scenario::suggest::did_you_mean;
 
 /// One run of a scenario. Created by the methods `run` and `runs` of a test.
@@ -10,14 +12,17 @@ pub struct ScenarioRun {
     pub(crate) result: RunRow,
 }
 
-#[doc(hidden)]
-impl From<RunRow> for ScenarioRun {
-    fn from(result: RunRow) -> ScenarioRun {
-        ScenarioRun { result }
-    }
-}
-
 impl ScenarioRun {
+    /// # Errors
+    /// If the protocol has panicked, because the metrics of such a run mean nothing.
+    #[doc(hidden)]
+    pub fn new(result: RunRow) -> Result<ScenarioRun, RunFailure> {
+        match result.check(NO_PANICS) {
+            Some(verdict) => Err(RunFailure { is_panic: true, ..RunFailure::new("", verdict.evidence()) }),
+            None => Ok(ScenarioRun { result }),
+        }
+    }
+
     pub fn seed(&self) -> u64 {
         self.result.seed
     }

@@ -106,7 +106,7 @@ impl ScenarioTest {
     #[must_use = "runs assert nothing by themselves"]
     pub fn runs(self) -> Vec<ScenarioRun> {
         let plan = self.plan();
-        self.seeds_of(&plan).map(|seed| ScenarioRun { result: self.expect_run(seed, run_seed_row(&plan, seed)) }).collect()
+        self.seeds_of(&plan).map(|seed| self.expect_run(seed, run_seed_row(&plan, seed).and_then(ScenarioRun::new))).collect()
     }
 
     #[track_caller]

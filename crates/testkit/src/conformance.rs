@@ -16,12 +16,13 @@ use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_harness::job::{ClientOperation, Job, JobError, Report};
-use quorate_harness::judge::{Cases, Status, finding_of};
+use quorate_harness::judge::{Status, finding_of};
 use quorate_harness::mistakes::{SharedTest, Variant};
 use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::Protocol;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::RunResults;
+use quorate_scenario::expect::declared_names::unknown_names;
 use std::iter::once_with;
 
 /// The number of seeds for each protocol and world.
@@ -253,24 +254,9 @@ pub fn declarations_match_the_family(suite: &Suite) {
     for protocol in suite.family.protocols {
         assert_eq!(protocol.family, suite.family.name, "the FAMILY of {}", protocol.name);
     }
-    let protocols = || suite.family.protocols.iter();
-    for (cases, checks) in protocols().flat_map(|protocol| protocol.cases) {
-        let declared: Vec<&str> = match cases {
-            Cases::Facts(_) => protocols().flat_map(|protocol| protocol.facts).map(|fact| fact.name).collect(),
-            _ => protocols().flat_map(|protocol| protocol.kinds).map(|kind| kind.name).collect(),
-        };
-        if let Cases::Facts(kinds) | Cases::Messages(kinds) = cases {
-            assert!(kinds.iter().all(|kind| declared.contains(kind)), "CASES names an unknown kind: {cases:?}");
-        }
-        let is_declared = |name: &&str| protocols().flat_map(|protocol| protocol.checks).any(|check| check.name == *name);
-        assert!(checks.iter().all(is_declared), "CASES names an unknown check: {checks:?}");
-    }
-    for protocol in protocols() {
-        let is_check = |name: &&str| protocol.checks.iter().any(|check| check.name == *name);
-        assert!(protocol.timed_checks.iter().all(is_check), "TIMED_CHECKS of {} names an unknown check", protocol.name);
-        let is_metric = |name: &str| protocol.metrics.iter().any(|metric| metric.name == name);
-        assert!(protocol.undecided_metric.is_none_or(is_metric), "UNDECIDED_METRIC of {} is unknown", protocol.name);
-    }
+    let unknown =
+        Vec::from_iter(suite.family.protocols.iter().flat_map(|protocol| unknown_names(protocol, &protocol.build_rules())));
+    assert!(unknown.is_empty(), "{}", unknown.join("\n"));
     for exemption in suite.family.exemptions.iter().copied().flatten() {
         let is_covered = |protocol: &&Protocol| protocol.variants.iter().any(|variant| exemption.covers(protocol, variant));
         let covered_count = suite.family.protocols.iter().filter(is_covered).count();
@@ -291,6 +277,7 @@ pub fn assert_survives_byzantine_messages(suite: &Suite, protocol: &str) {
             let mut setup = World::Crashes.setup(seed);
             setup.faults.insert(0, fault_at(500, Fault::Byzantine(single_node(byzantine_node), behaviour)));
             let report = (protocol.run)(&job(&setup, &options, &World::Crashes.workload(seed))).expect("the job must be valid");
+            assert_eq!(report.outcome.panic(), None, "{} seed {seed}", protocol.name);
             tampered_count += report.outcome.strikes[0].messages_changed;
         }
     }

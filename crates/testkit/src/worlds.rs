@@ -80,7 +80,10 @@ impl World {
             workload.clear();
         }
         let job = Job { variant, ..job(&setup, values, &workload) };
-        (protocol.run)(&job).unwrap_or_else(|error| panic!("{} {variant} in {self:?} seed {seed}: {error:?}", protocol.name))
+        let case = || format!("{} {variant} in {self:?} seed {seed}", protocol.name);
+        let report = (protocol.run)(&job).unwrap_or_else(|error| panic!("{}: {error:?}", case()));
+        assert_eq!(report.outcome.panic(), None, "{}", case());
+        report
     }
 }
 

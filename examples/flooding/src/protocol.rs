@@ -30,9 +30,42 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Repeat;
 
+/// What a node announces about itself with `ctx.fact`. The monitor judges these events, and traces show them.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
+pub enum Event {
+    /// The node has delivered a message. If it came from a client, `from` is the node itself.
+    Delivered { message: u64, from: NodeId },
+}
+
+/// The protocol's own checks, each with its judge. The object `Broadcast` adds those of the clients' history.
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Node)]
+enum Rule {
+    /// A node passes on only the messages that it has delivered.
+    #[check(monitor, facts = [Event::Delivered])]
+    DeliveredFirst,
+}
+
+/// The monitor sees the events of all nodes. It keeps which node has delivered which message.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub struct Deliveries(BTreeSet<(NodeId, u64)>);
+
+impl Monitor<Node> for Deliveries {
+    fn fact(&mut self, _: &Settings, node: NodeId, event: &Event) -> Result<(), PropertyViolation> {
+        let Event::Delivered { message, from } = *event;
+        self.0.insert((node, message));
+        if self.0.contains(&(from, message)) {
+            return Ok(());
+        }
+        Err(Rule::DeliveredFirst.violated(format!("{node} got {message} from {from}, which has not delivered it")))
+    }
+}
+
+/// The viewer shows the fields with `#[state]`.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug, NodeState)]
 pub struct Node {
     /// The messages that this node has delivered. All of them are in its log.
+    #[state]
     delivered: BTreeSet<u64>,
     /// The (neighbour, message) pairs that still await an acknowledgement.
     unacknowledged: BTreeSet<(NodeId, u64)>,
@@ -41,10 +74,11 @@ pub struct Node {
 }
 
 impl Node {
-    fn deliver(&mut self, ctx: &mut Context<'_, Node>, message: u64) {
+    fn deliver(&mut self, ctx: &mut Context<'_, Node>, message: u64, from: NodeId) {
         if !self.delivered.insert(message) {
             return;
         }
+        ctx.fact(Event::Delivered { message, from });
         self.outbox.append(ctx, message);
         for neighbour in ctx.neighbours().iter() {
             self.unacknowledged.insert((neighbour, message));
@@ -58,10 +92,13 @@ impl Actor for Node {
     type Message = Message;
     type Timer = Repeat;
     type Record = u64;
-    type Fact = ();
+    type Fact = Event;
     type Request = Request;
     type Response = Response;
-    type Monitor = ();
+    type Monitor = Deliveries;
+
+    const RULES: Rules<Self> = Rule::ALL;
+    show_state!();
 
     fn new(_: NodeId, _: u32, _: &Settings) -> Node {
         Node::default()
@@ -79,7 +116,7 @@ impl Actor for Node {
     fn request(&mut self, ctx: &mut Context<'_, Node>, operation: OpId, request: Request) {
         match request {
             Request::Broadcast(message) => {
-                self.deliver(ctx, message);
+                self.deliver(ctx, message, ctx.node());
                 // The client gets its answer when the message is on disk.
                 self.outbox.reply(ctx, operation, Response::Accepted);
             }
@@ -90,7 +127,7 @@ impl Actor for Node {
     fn message(&mut self, ctx: &mut Context<'_, Node>, from: NodeId, message: Message) {
         match message {
             Message::Spread(message) => {
-                self.deliver(ctx, message);
+                self.deliver(ctx, message, from);
                 self.outbox.send(ctx, from, Message::Acknowledge(message));
             }
             Message::Acknowledge(message) => {

@@ -80,6 +80,8 @@ impl Actor for Replica {
     type Response = Response;
     type Monitor = DecidedLog;
 
+    const RULES: Rules<Self> = Rule::ALL;
+
     fn new(node: NodeId, nodes: u32, options: &Settings) -> Replica {
         Replica::start(node, nodes, options, &[])
     }
@@ -233,15 +235,19 @@ impl Hash for Replica {
     }
 }
 
-const ONE_LOG: &str = "one-log";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Replica)]
+enum Rule {
+    /// All nodes decide the same operation at each position of the log.
+    #[check(monitor)]
+    OneLog,
+}
 
 /// Checks that all nodes decide the same log. Holds the first operation that any node decided at each position.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct DecidedLog(Vec<OpId>);
 
 impl Monitor<Replica> for DecidedLog {
-    const PROPERTIES: &'static [&'static str] = &[ONE_LOG];
-
     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Statement) -> Result<(), PropertyViolation> {
         let Statement::Decided { index, operation } = *fact else { return Ok(()) };
         // Each node reports its positions in order, so a new position is always the next one.
@@ -253,7 +259,7 @@ impl Monitor<Replica> for DecidedLog {
             return Ok(());
         }
         let evidence = format!("at position {index}, {node} decided operation {}, and another node {}", operation.0, first.0);
-        Err(PropertyViolation { property: ONE_LOG, evidence })
+        Err(Rule::OneLog.violated(evidence))
     }
 }
 
@@ -266,8 +272,6 @@ impl Declaration for Replica {
     const SOURCE: &'static str =
         "Ng, Haridi and Carbone, Omni-Paxos: Breaking the barriers of partial connectivity, EuroSys 2023";
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] =
-        &[CheckInfo { name: ONE_LOG, summary: "all nodes decide the same operation at each position of the log" }];
     const UNEXPLORABLE: Option<&'static str> = Some("the crate omnipaxos cannot copy its state");
 }
 

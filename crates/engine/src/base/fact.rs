@@ -12,6 +12,10 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     /// The kinds of fact that scenarios can refer to by name.
     const KINDS: &'static [FactKind] = &[];
 
+    /// Each variant of a derived enum with each of its kinds, so that a check can name its cases by variants.
+    #[doc(hidden)]
+    const KINDS_BY_VARIANT: &'static [(&'static str, &'static str)] = &[];
+
     /// The index of this fact's kind in [`Fact::KINDS`]; `None` if it has no named kind.
     fn kind(&self) -> Option<usize> {
         None

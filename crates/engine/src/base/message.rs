@@ -12,6 +12,10 @@ pub trait Message: Wire + Clone + Eq + Hash + Debug + 'static {
     /// The kinds of message by which reports count traffic, indexed by [`Message::kind`].
     const KINDS: &'static [MessageKind];
 
+    /// Each variant of a derived enum with each of its kinds, so that a check can name its cases by variants.
+    #[doc(hidden)]
+    const KINDS_BY_VARIANT: &'static [(&'static str, &'static str)] = &[];
+
     /// The index of this message's kind in [`Message::KINDS`].
     fn kind(&self) -> usize;
 

@@ -19,6 +19,7 @@ pub mod link;
 pub mod message;
 pub mod meter;
 pub mod operation_status;
+pub mod panics;
 pub mod queue;
 pub mod random;
 pub(crate) mod roles;

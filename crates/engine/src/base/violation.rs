@@ -9,8 +9,7 @@ use std::fmt::Debug;
 /// A property that was violated.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PropertyViolation {
-    /// One of [`crate::Monitor::PROPERTIES`], [`crate::monitor::UNIQUE_UPDATES`], or the name of a [check of
-    /// actions](crate::actions).
+    /// The name of the check.
     pub property: &'static str,
     /// A human-readable account of the facts that prove the violation.
     pub evidence: String,

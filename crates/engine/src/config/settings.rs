@@ -128,6 +128,8 @@ pub struct Settings {
     pub has_bold_lies: bool,
     /// Whether the protocol sends nothing but heartbeats without work. All its other messages then count towards the cost.
     pub is_quiescent: bool,
+    /// Lets a panic of the protocol end the run as a violation of [`NO_PANICS`](crate::panics::NO_PANICS).
+    pub catches_panics: bool,
     /// Lets a storm of messages end the run. Messages that multiply, but are no copies of each other, may first fill
     /// a queue of this length.
     pub storm_queue_max: Option<u64>,

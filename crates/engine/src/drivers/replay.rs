@@ -4,6 +4,7 @@
 use super::UntimedWorld;
 use crate::base::collections::HashMap;
 use crate::base::id::NodeId;
+use crate::base::panics::catch_if;
 use crate::base::timers::Slots;
 use crate::config::setup::{Setup, Workload};
 use crate::drivers::simulate::{Simulation, Step, StepKind};
@@ -54,7 +55,11 @@ pub(crate) fn replay_run<A: Actor>(
         Ok(replicas) => replicas,
         Err(impossible_step) => return Ok((recording, Some(impossible_step))),
     };
-    let differing_node = simulation.replicas().zip(&replicas).position(|((simulated, _), replayed)| simulated != replayed);
+    // A node that has panicked has no final state.
+    let stopped_node = simulation.panic().and_then(|panic| panic.node).map(NodeId::index);
+    let mut states = simulation.replicas().zip(&replicas).enumerate();
+    let differing_node =
+        states.position(|(node, ((simulated, _), replayed))| simulated != replayed && Some(node) != stopped_node);
     Ok((recording, differing_node.map(|node| format!("n{node} ends in a different state when the recording is replayed"))))
 }
 
@@ -72,6 +77,14 @@ pub fn follow<A: Actor>(
 }
 
 fn follow_in<A: Actor>(mut world: UntimedWorld<A>, recording: &Recording) -> Result<Vec<A>, String> {
+    let mut result = Ok(());
+    if let Some(panic) = catch_if(world.run.settings.catches_panics, &mut || result = execute(&mut world, recording)) {
+        world.record_panic(&panic);
+    }
+    result.map(|()| world.nodes.into_iter().map(|node| node.actor).collect())
+}
+
+fn execute<A: Actor>(world: &mut UntimedWorld<A>, recording: &Recording) -> Result<(), String> {
     world.start();
     // Every message sent so far, by sender and sequence number. Delivered messages stay, because they may be duplicated.
     let mut sent_messages: HashMap<(NodeId, u32), SentMessage<A::Message>> = HashMap::default();
@@ -97,5 +110,5 @@ fn follow_in<A: Actor>(mut world: UntimedWorld<A>, recording: &Recording) -> Res
             StepKind::TimelineEvent(event) => world.handle_timeline_event(event),
         }
     }
-    Ok(world.nodes.into_iter().map(|node| node.actor).collect())
+    Ok(())
 }

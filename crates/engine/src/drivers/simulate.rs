@@ -6,6 +6,7 @@ use crate::base::chain::Chain;
 use crate::base::id::{NodeId, OpId};
 use crate::base::message::Message;
 use crate::base::operation_status::OperationStatus;
+use crate::base::panics::{Panic, catch_if};
 use crate::base::queue::{Entry, Key, Payload, Tag};
 use crate::base::random::{Purpose, RandomStreams, mix};
 use crate::base::time::Time;
@@ -59,7 +60,7 @@ pub struct Simulation<A: Actor, O: Observer> {
     converged_at: Option<(Time, u64)>,
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
-    storm: Option<CutShort>,
+    cut_short: Option<CutShort>,
 }
 
 /// A handled event, recorded for replay.
@@ -101,8 +102,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.start_connectivity();
         world.start_headlines();
         world.plan_probes();
-        world.start();
-        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None, storm: None };
+        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None, cut_short: None };
+        simulation.stop_at_panic(|simulation| simulation.world.start());
         simulation.note_convergence();
         simulation
     }
@@ -132,6 +133,25 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             return Err(error.clone());
         }
         self.world.restrict_direct_delivery(self.steps.is_some());
+        self.stop_at_panic(|simulation| simulation.handle_events(events));
+        self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
+    }
+
+    /// Runs `work`, and ends the run if the protocol panics in it.
+    fn stop_at_panic(&mut self, mut work: impl FnMut(&mut Self)) {
+        let Some(panic) = catch_if(self.world.run.settings.catches_panics, &mut || work(self)) else { return };
+        self.world.record_panic(&panic);
+        // A run contains only the events before its end.
+        self.world.now += 1;
+        self.stop_early(CutShort::Panic(panic));
+    }
+
+    /// The panic that has ended the run, if any.
+    pub(crate) fn panic(&self) -> Option<&Panic> {
+        if let Some(CutShort::Panic(panic)) = &self.cut_short { Some(panic) } else { None }
+    }
+
+    fn handle_events(&mut self, events: u64) {
         let limit = self.world.events.saturating_add(events);
         let mut popped_count = 0;
         let mut livelock_detector = LivelockDetector::default();
@@ -164,7 +184,6 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 }
             }
         }
-        self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
     }
 
     #[cold]
@@ -182,13 +201,13 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             message.into_iter().for_each(|message| count(message, *chain));
         }
         if let Some(storm) = detector.judge(census, &|kind| A::message_kinds(&world.options)[kind].name) {
-            self.stop_at_storm(CutShort::Storm(storm));
+            self.stop_early(CutShort::Storm(storm));
         }
     }
 
-    fn stop_at_storm(&mut self, storm: CutShort) {
-        self.storm = Some(storm);
-        // Reports name the storm from `Outcome::cut_short`.
+    fn stop_early(&mut self, cause: CutShort) {
+        self.cut_short = Some(cause);
+        // Reports name the cause from `Outcome::cut_short`.
         self.stop_reason = Some(StopReason::Duration);
     }
 
@@ -222,7 +241,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             };
             if let Some(Firing { node, timer, delay }) = detector.follow(entry, self.progress(popped_count + popped)) {
                 let timer = A::timer_name(&self.world.options, node, timer.into());
-                self.stop_at_storm(CutShort::TimerStorm(TimerStorm { node, timer, delay }));
+                self.stop_early(CutShort::TimerStorm(TimerStorm { node, timer, delay }));
             }
         }
         popped
@@ -438,7 +457,7 @@ impl<A: Actor> Simulation<A, Ledger> {
     /// Ends the run and collects its results.
     pub fn finish(mut self) -> Run<A> {
         while self.world.take_due_probe(true) {}
-        if self.world.run.verify {
+        if self.world.run.verify && self.panic().is_none() {
             (0..self.world.run.nodes).for_each(|node| self.world.verify(NodeId(node)));
         }
         self.world.check_all_clock_bounds();
@@ -507,7 +526,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             retried_delays: std::mem::take(&mut world.operations.retried_delays),
             omissions: Vec::new(),
             bounding_option: None,
-            cut_short: self.storm.take().or(world.observations.counters.exhaustion.map(CutShort::Exhaustion)),
+            cut_short: self.cut_short.take().or(world.observations.counters.exhaustion.map(CutShort::Exhaustion)),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

@@ -6,6 +6,7 @@ use crate::base::histogram::WaitTimes;
 use crate::base::id::{NodeId, NodeSetUnion, OpId};
 use crate::base::meter::MeteredLoad;
 use crate::base::operation_status::OperationStatus;
+use crate::base::panics::Panic;
 use crate::base::roles::Roles;
 use crate::base::signature::SignatureTotals;
 use crate::base::time::{Nanos, Time};
@@ -170,6 +171,7 @@ pub enum CutShort {
     Storm(Storm),
     TimerStorm(TimerStorm),
     Exhaustion(Exhaustion),
+    Panic(Panic),
 }
 
 /// A replica that a client contacted before a redirect or a retry took it to another one.
@@ -218,6 +220,11 @@ impl Outcome {
     pub fn delays_of(&self, operation: OpId) -> u16 {
         let with_retries = self.retried_delays.get(&operation).copied();
         self.operations[operation.index()].delays.max(with_retries.unwrap_or(0))
+    }
+
+    /// The panic of the protocol that has ended the run, if any.
+    pub fn panic(&self) -> Option<&Panic> {
+        if let Some(CutShort::Panic(panic)) = &self.cut_short { Some(panic) } else { None }
     }
 
     /// Whether a disk lost durable records, by a wipe or by corruption.

@@ -15,6 +15,7 @@ use crate::devices::disk::Retention;
 use crate::protocol::actions::{ActionCheck, Checkers, CostChecks, CostModel};
 use crate::protocol::context::Context;
 use crate::protocol::monitor::Monitor;
+use crate::protocol::rules::{Rules, monitored_checks};
 use crate::protocol::state_summary::StateSummary;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -41,7 +42,11 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// Checks safety properties against the facts during the run. Use `()` to check nothing.
     type Monitor: Monitor<Self>;
 
-    /// The [checks of what nodes send](crate::actions): that promises are durable, and that only a leader acts as one.
+    /// The protocol's own checks: `Rule::ALL`, where `Rule` is an enum that derives `Checks`.
+    const RULES: Rules<Self> = Rules::NONE;
+
+    /// Further [checks of what nodes send](crate::actions), from a list that several protocols share.
+    #[doc(hidden)]
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[];
 
     /// What the protocol may send and force. A run judges only those of these checks that its scenario expects.
@@ -154,6 +159,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     }
 
     /// The variables of [`Actor::declared_state`]. Users' files rely on their names. List the replicated data last.
+    /// [`show_state!`](crate::show_state) writes this and that method, from the fields of a node that derives `NodeState`.
     const STATE: &'static [StateVariable] = &[];
 
     /// The values of [`Actor::STATE`]. Only a trace, a measure of state or a failed `converges` asks for them.
@@ -228,9 +234,10 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     }
 
     /// Whether a check or the monitor may need to see each action.
-    const MAY_WATCH_ACTIONS: bool = !Self::ACTION_CHECKS.is_empty() || Self::Monitor::SEES_MESSAGES;
+    const MAY_WATCH_ACTIONS: bool =
+        !Self::RULES.actions.is_empty() || !Self::ACTION_CHECKS.is_empty() || Self::Monitor::SEES_MESSAGES;
 
-    /// The checkers of [`Actor::ACTION_CHECKS`].
+    /// The checkers of the messages and replies.
     fn new_checkers(_options: &Self::Options) -> Checkers<Self> {
         Checkers::declared()
     }
@@ -249,8 +256,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     }
 
     /// The properties that the monitor checks.
-    fn monitored_properties(_options: &Self::Options) -> &'static [&'static str] {
-        Self::Monitor::PROPERTIES
+    fn monitored_properties(_options: &Self::Options) -> Vec<&'static str> {
+        monitored_checks::<Self>()
     }
 
     /// Calls [`Actor::forge_response`].

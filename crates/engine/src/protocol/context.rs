@@ -686,6 +686,10 @@ impl<'a, A: Actor> Context<'a, A> {
     /// # use samples::Fact;
     /// # use quorate_engine::{Monitor, PropertyViolation};
     /// # type NodeMonitor = Leaders;
+    /// # enum Rule { OneLeader }
+    /// # impl Rule {
+    /// #     fn violated(self, evidence: String) -> PropertyViolation { PropertyViolation { property: "one-leader", evidence } }
+    /// # }
     /// # impl Handlers for Node {
     /// fn request(&mut self, ctx: &mut Context<'_, Self>, _: OpId, _: u64) {
     ///     // The bug: a node makes itself the leader without asking for votes.
@@ -699,13 +703,11 @@ impl<'a, A: Actor> Context<'a, A> {
     /// }
     ///
     /// impl Monitor<Node> for Leaders {
-    ///     const PROPERTIES: &'static [&'static str] = &["one-leader"];
-    ///
     ///     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
     ///         let Fact::Elected { term } = *fact else { return Ok(()) };
     ///         if self.terms.contains(&term) {
     ///             let evidence = format!("{node} is the second leader of term {term}");
-    ///             return Err(PropertyViolation { property: "one-leader", evidence });
+    ///             return Err(Rule::OneLeader.violated(evidence));
     ///         }
     ///         self.terms.push(term);
     ///         Ok(())
@@ -713,7 +715,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// }
     /// # fn main() {
     ///
-    /// // `Leaders` is the actor's monitor. Node 0 gets a request, and then node 1.
+    /// // `Leaders` is the actor's monitor, and `Rule` derives `Checks`. Node 0 gets a request, and then node 1.
     /// # let run = Cluster::new(2).request(1, NodeId(0), 0).request(2, NodeId(1), 0).run(&());
     /// assert_eq!(run.outcome.violations[0].broken.evidence, "n1 is the second leader of term 1");
     /// # }

@@ -11,6 +11,7 @@ pub mod finding;
 pub mod monitor;
 pub mod observations;
 pub(crate) mod reply;
+pub mod rules;
 pub mod stalls;
 pub mod state_summary;
 pub mod wait_causes;

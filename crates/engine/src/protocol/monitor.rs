@@ -14,8 +14,13 @@ use std::hash::Hash;
 
 /// Checks the facts of one protocol. Exploration copies and compares the monitor along with the nodes, hence the trait bounds.
 pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
-    /// The names of the properties that the monitor checks.
-    const PROPERTIES: &'static [&'static str];
+    /// The names of the properties that the monitor checks, beyond those in [`Actor::RULES`].
+    #[doc(hidden)]
+    const PROPERTIES: &'static [&'static str] = &[];
+
+    /// Whether this is `()`, which can judge nothing.
+    #[doc(hidden)]
+    const IS_ABSENT: bool = false;
 
     /// Whether the engine calls [`Monitor::message_sent`].
     const SEES_MESSAGES: bool = false;
@@ -26,7 +31,7 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// Checks a fact that `node` has just announced.
     ///
     /// # Errors
-    /// Returns the violated property, with human-readable evidence.
+    /// Returns the violated check, as in `Rule::OneLeader.violated(evidence)`. It fails the run, whatever its name.
     fn fact(&mut self, _options: &A::Options, _node: NodeId, _fact: &A::Fact) -> Result<(), PropertyViolation> {
         Ok(())
     }
@@ -62,7 +67,7 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
 }
 
 impl<A: Actor> Monitor<A> for () {
-    const PROPERTIES: &'static [&'static str] = &[];
+    const IS_ABSENT: bool = true;
 }
 
 /// The only property that the engine checks for every protocol: no two operations share an update id (see [`crate::Context::report_accepted`]).

@@ -6,6 +6,7 @@ use crate::base::abridge::abridge;
 use crate::base::collections::ChunkSet;
 use crate::base::id::{NodeId, OpId};
 use crate::base::message::Message;
+use crate::base::panics::Blame;
 use crate::base::violation::PropertyViolation;
 use crate::config::setup::Setup;
 use crate::measure::ledger::Observer;
@@ -65,7 +66,9 @@ impl<A: Actor> Actions<A> {
 
     #[inline(never)]
     pub(super) fn note(&mut self, step: &Step<'_, A>, input: &Input<'_, A>) {
+        let blame = Blame(step.node);
         self.checkers.invariants.iter_mut().for_each(|(_, invariant)| invariant.note(step, input));
+        blame.release();
     }
 
     pub(super) fn note_restart(&mut self, step: &Step<'_, A>, record_count: usize) {
@@ -103,8 +106,10 @@ pub(super) fn report_durable<A: Actor>(
     step: &Step<'_, A>,
     records: &[A::Record],
 ) {
+    let blame = Blame(step.node);
     monitor.durable(step.node, records);
     actions.for_each(|checker| checker.on_durable(step.node, records));
+    blame.release();
     if actions.has_invariants() && !records.is_empty() {
         *entry_of(&mut actions.durable_counts, step.node) += records.len();
         records.iter().for_each(|record| actions.note(step, &Input::Durable(record)));

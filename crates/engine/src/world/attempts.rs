@@ -10,6 +10,7 @@ use super::stream::WorldEvent;
 use crate::base::chain::Chain;
 use crate::base::id::{NodeId, OpId};
 use crate::base::operation_status::OperationStatus;
+use crate::base::panics::Blame;
 use crate::base::time::Nanos;
 use crate::measure::ledger::Observer;
 use crate::measure::outcome::FormerTarget;
@@ -73,8 +74,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         outcome.to = open_operation.target;
         let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
         let mut targets = std::mem::take(&mut self.request_targets);
+        let blame = Blame(open_operation.target);
         A::request_targets(&self.options, self.run.nodes, request, open_operation.target, &mut targets);
         assert!(!targets.is_empty(), "`request_targets` chose no recipient for operation {}", operation.0);
+        blame.release();
         open_operation.pending_requests.extend(targets.iter().map(|to| (open_operation.attempts, *to)));
         let follow_up = open_operation.request.clone().map(|request| (open_operation.round, request));
         let (depth, wait_generation, client) = (open_operation.depth, open_operation.wait_generation, outcome.client);
@@ -140,7 +143,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
                 open_operation.depth = open_operation.depth.max(depth);
                 let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
-                match A::on_replies(&self.options, request, &open_operation.responses) {
+                let blame = Blame(from);
+                let step = A::on_replies(&self.options, request, &open_operation.responses);
+                blame.release();
+                match step {
                     ClientStep::Wait => {}
                     ClientStep::Answer(response) => self.complete_operation(operation, from, response),
                     ClientStep::Next(request) => {

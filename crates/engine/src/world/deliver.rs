@@ -11,6 +11,7 @@ use crate::base::chain::Chain;
 use crate::base::id::NodeId;
 use crate::base::link::{DropCause, LinkClass};
 use crate::base::message::Message;
+use crate::base::panics::Blame;
 use crate::base::queue::{Entry, Key};
 use crate::base::timers::{Slots, Timer, TimerEntry};
 use crate::base::wire::Wire;
@@ -59,6 +60,7 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
             self.schedule.message(&payload),
         );
         self.events += 1;
+        let blame = Blame(to);
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, to), &Input::Message(from, self.schedule.message(&payload)));
         }
@@ -69,6 +71,7 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
         let (actor, mut ctx, schedule) = self.handler_parts(to);
         actor.message(&mut ctx, from, schedule.unpack_message(payload));
         self.apply_few_effects(to, chain);
+        blame.release();
     }
 }
 
@@ -183,6 +186,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs a timer's handler. A timer starts a new chain, unless it is a continuation.
     #[inline(always)]
     pub(crate) fn fire_timer(&mut self, id: NodeId, index: u8) {
+        let blame = Blame(id);
         self.emit(WorldEvent::TimerFired(id, index));
         let timer = A::Timer::from_index(usize::from(index));
         let chain = match A::timer_role(timer) {
@@ -195,6 +199,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.record_firing(id, index);
         }
         self.finish_handler(id, chain);
+        blame.release();
     }
 
     /// Call this between a timer's handler and its effects.

@@ -9,6 +9,7 @@ use super::{NodeStatus, TimelineEvent, World};
 use crate::base::activations::EndedActivations;
 use crate::base::chain::Chain;
 use crate::base::id::{NodeId, NodeSet};
+use crate::base::panics::Blame;
 use crate::config::clock_draws::configured_drift;
 use crate::config::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::devices::disk::Damage;
@@ -294,7 +295,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // Replace the actor, so that no volatile state survives the crash.
         node.actor = A::new(id, self.run.nodes, &self.options);
         if self.monitor.sees_crashes() {
+            let blame = Blame(id);
             self.monitor.crashed(id);
+            blame.release();
         }
         self.signatures.crash(id, self.now);
         self.crash_disk(id, tail, fault_index);
@@ -313,6 +316,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.nodes[id.index()].status != NodeStatus::Down {
             return false;
         }
+        let blame = Blame(id);
         self.set_status(id, StatusChange::Restart);
         self.accept_connections(id);
         let (damage, is_new) = self.read_disk(id);
@@ -327,6 +331,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         });
         self.finish_handler(id, Chain::EMPTY);
         self.restart_twin(id, record_count, damage, is_new);
+        blame.release();
         true
     }
 }

@@ -21,6 +21,7 @@ mod hosts;
 mod inbound;
 mod leadership;
 mod operations;
+mod panics;
 mod populations;
 mod relay;
 mod rerouting;
@@ -43,6 +44,7 @@ use crate::base::id::{NodeId, NodeSet};
 use crate::base::link::LinkClass;
 use crate::base::message::Message;
 use crate::base::meter::Meter;
+use crate::base::panics::Blame;
 use crate::base::queue::Key;
 use crate::base::random::{Permutation, Purpose, RandomStreams, StreamKey};
 use crate::base::signature::Signatures;
@@ -431,19 +433,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
             report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
+            let blame = Blame(NodeId(node));
             let (actor, mut ctx, _) = self.handler_parts(NodeId(node));
             actor.recover(&mut ctx, &records);
             self.silence_if_given_as_down(NodeId(node));
             self.finish_handler(NodeId(node), Chain::EMPTY);
+            blame.release();
         }
     }
 
     /// Runs a handler of replica `id` at the end of `chain`, and applies its effects.
     #[inline]
     fn run_handler(&mut self, id: NodeId, chain: Chain, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
+        let blame = Blame(id);
         let (actor, mut ctx, _) = self.handler_parts(id);
         handler(actor, &mut ctx);
         self.finish_handler(id, chain);
+        blame.release();
     }
 
     #[inline(always)]

@@ -11,6 +11,7 @@ use super::{NodeStatus, World};
 use crate::base::chain::Chain;
 use crate::base::collections::ChunkMap;
 use crate::base::id::{NodeId, OpId};
+use crate::base::panics::Blame;
 use crate::base::random::{Draw, mix};
 use crate::base::time::{Nanos, Time};
 use crate::base::timers::{Slots, Timer};
@@ -215,6 +216,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.recorder.record(|trace| trace.start_twin_handler(self.now, id));
         // A fault may restart this node while the effects of another node are being applied.
         let outer_effects = std::mem::take(&mut self.effects);
+        let blame = Blame(id);
         let (_, mut ctx, _) = self.handler_parts(id);
         handler(&mut actor, &mut ctx);
         let effects = std::mem::replace(&mut self.effects, outer_effects);
@@ -225,6 +227,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let mark = TWIN_MARK | effect_count as u64;
         self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
         self.apply_twin_effects(id, chain, effects);
+        blame.release();
     }
 
     pub(super) fn handle_twin_event(&mut self, id: NodeId, event: TwinEvent<A::Message>) {

@@ -139,8 +139,8 @@ impl<M: Clone> RequestService<M> {
                 let command = Command { operation, request };
                 let response = match ctx.options().algorithm {
                     // Every checkpoint contains the cached responses, so PBFT limits them.
-                    Algorithm::Pbft => self.machine.apply_for_client(ctx, &command, signed.signer()),
-                    Algorithm::HotStuff | Algorithm::ChainedHotStuff => self.machine.apply(ctx, &command, UPDATE_ORIGIN),
+                    Algorithm::Pbft => self.machine.execute_for_client(ctx, &command, signed.signer()),
+                    Algorithm::HotStuff | Algorithm::ChainedHotStuff => self.machine.execute(ctx, &command, UPDATE_ORIGIN),
                 };
                 self.pending_requests.remove(&operation);
                 self.reply(ctx, operation, response);

@@ -3,7 +3,6 @@
 
 use crate::{AbortReason, CommitActor, Committed, Decision, Fact, Reads, RetryOptions, TimerId, TimerQueue, Transaction, TxId};
 use quorate::prelude::*;
-use quorate_engine::NodeSet;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ClientTable {

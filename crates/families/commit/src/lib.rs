@@ -44,7 +44,7 @@ use actor::{resend_or_handle, summarize};
 pub use client_table::ClientTable;
 use costs::CostRules;
 pub use family::FAMILY;
-use monitor::AGREEMENT;
+use monitor::Rule;
 pub use monitor::{CommitMonitor, Fact};
 use no_votes::NoVotes;
 pub use options::{CommonOptions, RetryOptions};
@@ -57,8 +57,6 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
-use quorate::job::Job;
-use quorate::options::{OptionError, OptionRules, Options};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_check::history::{self, ReadResult};
@@ -87,6 +85,8 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
 
 /// What the declaration needs beyond [`CommitProtocol`].
 trait BuiltIn: CommitProtocol + CostRules {
+    type OnDisk: DurableState<Self>;
+
     fn no_votes(options: &Self::Options) -> &NoVotes;
 
     /// The role and the nodes that decide transactions, if some nodes store no keys.
@@ -108,12 +108,6 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     const SUMMARY: &'static str = A::SUMMARY;
     const SOURCE: &'static str = A::SOURCE;
     const IS_QUIESCENT: bool = true;
-    const CHECKS: &'static [CheckInfo] = &report::CHECKS;
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["decided", "ended"]), &["atomic-agreement", "unanimous-commit", "commit-when-calm", "money-conserved"]),
-        (Cases::Facts(&["voted", "decided"]), &["decisions-kept"]),
-        (Cases::Facts(&["decided"]), &["answers-true"]),
-    ];
     const UNDECIDED_METRIC: Option<&'static str> = Some("commit.undecided");
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const MARKS: &'static [&'static str] = A::MARKS;
@@ -163,7 +157,7 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     }
 
     fn needs_past(check: &str) -> bool {
-        ![monitor::AGREEMENT, monitor::IRREVOCABILITY].contains(&check)
+        ![Rule::AtomicAgreement.name(), Rule::DecisionsKept.name()].contains(&check)
     }
 }
 

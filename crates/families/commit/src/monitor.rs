@@ -1,9 +1,8 @@
 //! Checks the conditions of atomic commitment, AC1 to AC4 (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery
 //! in Database Systems", 1987, §7.3), against the *facts* (votes, decisions and other events) that the nodes report.
 
-use crate::{CommitActor, TxId};
+use crate::{BuiltIn, CommitActor, TxId};
 use quorate::prelude::*;
-use quorate_engine::NodeSet;
 use quorate_engine::collections::HashMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
@@ -53,16 +52,37 @@ pub enum Fact {
     Recovered { tx: TxId, commit: bool },
 }
 
-/// All nodes that decide a transaction reach the same decision (AC1).
-pub const AGREEMENT: &str = "atomic-agreement";
-/// No node reverses a decision (AC2) or a vote, even across a restart. There is one exception: under the presumed-abort
-/// optimisation, a no vote is not forced to disk, so a participant that loses the vote in a crash may vote again. If another node
-/// acted on the lost vote, [`AGREEMENT`] is violated.
-pub const IRREVOCABILITY: &str = "decisions-kept";
-/// A transaction is committed only if all participants voted yes (AC3).
-pub const UNANIMITY: &str = "unanimous-commit";
-/// If all participants vote yes, no failure is possible and no node is suspected, the transaction commits (AC4).
-pub const NON_TRIVIALITY: &str = "commit-when-calm";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = A: BuiltIn)]
+pub(crate) enum Rule {
+    /// All nodes that decide a transaction reach the same decision (AC1).
+    #[check(monitor, facts = [Fact::Decided, Fact::Applied])]
+    AtomicAgreement,
+    /// No node reverses a decision or a vote, even after a restart (AC2).
+    // Under presumed abort, a no vote is not forced to disk, so a participant that loses it in a crash may vote again. If another
+    // node acted on the lost vote, AC1 is violated.
+    #[check(monitor, facts = [Fact::Voted, Fact::Decided])]
+    DecisionsKept,
+    /// A transaction is committed only if every participant voted yes (AC3).
+    #[check(monitor, facts = [Fact::Decided, Fact::Applied])]
+    UnanimousCommit,
+    /// A transaction is committed if every participant voted yes and no node failed or was suspected (AC4); not judged if a message
+    /// is lost, or later than a timeout.
+    #[check(monitor, facts = [Fact::Decided, Fact::Applied])]
+    CommitWhenCalm,
+    /// Once all transactions are decided, the sum of all balances is unchanged.
+    #[check(report, facts = [Fact::Decided, Fact::Applied])]
+    MoneyConserved,
+    /// A confirmed operation commits exactly once, and a refused one never commits.
+    #[check(report, facts = [Fact::Decided])]
+    AnswersTrue,
+    #[check(report, shared = quorate::judge::LINEARIZABLE)]
+    Linearizable,
+    #[check(report, shared = quorate::judge::STRICT_SERIALIZABLE)]
+    StrictSerializable,
+    #[check(durable_state = A::OnDisk)]
+    DurablePromises,
+}
 
 /// Tracks the votes and decisions of each transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -138,10 +158,6 @@ fn decision_name(commit: bool) -> &'static str {
     if commit { "commit" } else { "abort" }
 }
 
-fn violation(property: &'static str, evidence: String) -> CheckResult {
-    Err(PropertyViolation { property, evidence })
-}
-
 impl CommitMonitor {
     /// Returns the numbers of (decided, committed) transactions, classified by the first decision on each.
     pub(super) fn count_decisions(&self) -> (usize, usize) {
@@ -176,7 +192,7 @@ impl CommitMonitor {
             Some(false) if yes && transaction.may_have_lost_no_vote.remove(&node) => transaction.allow_revote(node),
             Some(previous_vote) if previous_vote != yes => {
                 let [old, new] = [previous_vote, yes].map(|vote| if vote { "yes" } else { "no" });
-                return violation(IRREVOCABILITY, format!("{node} voted {old} on {tx} and now votes {new}"));
+                return Err(Rule::DecisionsKept.violated(format!("{node} voted {old} on {tx} and now votes {new}")));
             }
             _ => {}
         }
@@ -188,7 +204,8 @@ impl CommitMonitor {
         match self.finished_transactions.0.get(&tx) {
             Some(outcome) if *outcome == commit => return Ok(()),
             Some(_) => {
-                return violation(AGREEMENT, format!("{node} decides to {} {tx}, unlike all others", decision_name(commit)));
+                return Err(Rule::AtomicAgreement
+                    .violated(format!("{node} decides to {} {tx}, unlike all others", decision_name(commit))));
             }
             None => {}
         }
@@ -201,23 +218,25 @@ impl CommitMonitor {
         let previous_decision = transaction.decisions.insert(node, commit);
         if let Some(previous) = previous_decision.filter(|previous| *previous != commit) {
             let (old, new) = (decision_name(previous), decision_name(commit));
-            return violation(IRREVOCABILITY, format!("{node} had decided to {old} {tx} and now decides to {new}"));
+            return Err(Rule::DecisionsKept.violated(format!("{node} had decided to {old} {tx} and now decides to {new}")));
         }
         let (first_node, first_decision) = *transaction.first_decision.get_or_insert((node, commit));
         if first_decision != commit {
             let (old, new) = (decision_name(first_decision), decision_name(commit));
-            return violation(AGREEMENT, format!("{node} decides to {new} {tx}, but {first_node} decided to {old}"));
+            return Err(
+                Rule::AtomicAgreement.violated(format!("{node} decides to {new} {tx}, but {first_node} decided to {old}"))
+            );
         }
         let without_yes_vote = transaction.participants.iter().find(|node| transaction.votes.get(node) != Some(&true));
         match (commit, without_yes_vote) {
             (true, Some(participant)) => {
                 let vote = if transaction.votes.contains_key(&participant) { "voted no" } else { "has not voted" };
-                return violation(UNANIMITY, format!("{node} decides to commit {tx}, but {participant} {vote}"));
+                return Err(Rule::UnanimousCommit.violated(format!("{node} decides to commit {tx}, but {participant} {vote}")));
             }
             (false, None) if !transaction.was_node_suspected => {
                 let evidence = format!("{node} decides to abort {tx}, although all participants voted yes and nothing failed");
                 if is_failure_free {
-                    return violation(NON_TRIVIALITY, evidence);
+                    return Err(Rule::CommitWhenCalm.violated(evidence));
                 }
                 self.needless_abort.0.get_or_insert(evidence);
             }
@@ -235,8 +254,6 @@ impl CommitMonitor {
 }
 
 impl<A: CommitActor> Monitor<A> for CommitMonitor {
-    const PROPERTIES: &'static [&'static str] = &[AGREEMENT, IRREVOCABILITY, UNANIMITY, NON_TRIVIALITY];
-
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &Fact) -> CheckResult {
         let is_failure_free = A::common(options).is_failure_free;
         match *fact {
@@ -292,18 +309,18 @@ mod tests {
     fn a_lost_no_vote_may_change_unless_a_node_relied_on_it() {
         check("0y 1n 1a 1r 1y 0c 1c", None);
         check("0y 1n 1a 1r 1y 0a 1a", None);
-        check("0y 1n 1a 1y", Some(IRREVOCABILITY));
-        check("0y 1n 1a 0r 1y", Some(IRREVOCABILITY));
-        check("0y 1n 1a 0a 1r 1y 1c", Some(AGREEMENT));
-        check("0y 1n 1a 1r 0c", Some(AGREEMENT));
-        check("0y 1y 1r 1n", Some(IRREVOCABILITY));
+        check("0y 1n 1a 1y", Some(Rule::DecisionsKept.name()));
+        check("0y 1n 1a 0r 1y", Some(Rule::DecisionsKept.name()));
+        check("0y 1n 1a 0a 1r 1y 1c", Some(Rule::AtomicAgreement.name()));
+        check("0y 1n 1a 1r 0c", Some(Rule::AtomicAgreement.name()));
+        check("0y 1y 1r 1n", Some(Rule::DecisionsKept.name()));
     }
 
     /// Node 2 is the coordinator, which does not vote.
     #[test]
     fn all_participants_may_lose_their_no_votes() {
         check("0n 0a 1n 1a 0r 1r 0y 1y 0c 1c", None);
-        check("0n 0a 1n 1a 1y", Some(IRREVOCABILITY));
-        check("0n 0a 1n 1a 2a 0r 1r 0y 1y 0c", Some(AGREEMENT));
+        check("0n 0a 1n 1a 1y", Some(Rule::DecisionsKept.name()));
+        check("0n 0a 1n 1a 2a 0r 1r 0y 1y 0c", Some(Rule::AtomicAgreement.name()));
     }
 }

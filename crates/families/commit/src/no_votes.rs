@@ -1,8 +1,7 @@
 //! The option `vote-no`: participants that refuse a transaction for a reason of their own.
 
 use crate::{AbortReason, CommonOptions, TxId};
-use quorate::job::Job;
-use quorate::options::{OptionError, OptionType};
+use quorate::options::OptionType;
 use quorate::prelude::*;
 
 const VOTE_NO: Field = Field {

@@ -1,11 +1,9 @@
 //! Options that all commit protocols share.
 
 use crate::ObjectType;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate_engine::random::Probability;
-use quorate_engine::workload::{Access, ClientOperation, OperationMix};
+use quorate_engine::workload::{Access, OperationMix};
 
 /// Describes the stored data and its placement. Also holds properties of the run that are computed from the scenario.
 #[derive(Clone, Debug, Options)]

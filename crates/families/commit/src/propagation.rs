@@ -2,7 +2,6 @@
 
 use crate::{CommitActor, Fact, TxId};
 use quorate::prelude::*;
-use quorate_engine::Time;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::headlines::Headlines;

@@ -1,7 +1,7 @@
 //! The report that all commit protocols share: checks, the cost of a transaction, and how long participants were blocked. A
 //! participant is *in doubt* from its yes vote until it applies the decision. AC1 to AC4 are defined in [`super::monitor`].
 
-use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
+use crate::Rule;
 use crate::costs::Attempt;
 use crate::{Access, BuiltIn, CommitActor, CommitDeclaration, Fact, ObjectType, TxId};
 use quorate::endings::{counted, report_ending};
@@ -14,36 +14,14 @@ use quorate::measurements::measured::omitting;
 use quorate::measurements::units::without_repairs;
 use quorate::measurements::{mean_of, metrics_as_json, ratio};
 use quorate::metric_info::Nature;
-use quorate::options::OptionValue;
 use quorate::prelude::*;
 use quorate_check::wording::join_with_and;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::{Outcome, StopReason};
-use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;
 use quorate_engine::waiting::{Doubt, is_long_wait};
 use serde_json::{Value, json};
-
-pub(super) const MONEY_CONSERVED: CheckInfo =
-    CheckInfo::new("money-conserved", "once all transactions are decided, the sum of all balances is unchanged");
-
-const RESPONSES_MATCH_DECISIONS: CheckInfo =
-    CheckInfo::new("answers-true", "a confirmed operation commits exactly once, and a refused one never commits");
-
-pub(super) const CHECKS: [CheckInfo; 8] = [
-    CheckInfo::new(AGREEMENT, "all nodes that decide a transaction reach the same decision (AC1)"),
-    CheckInfo::new(IRREVOCABILITY, "no node reverses a decision or a vote, even after a restart (AC2)"),
-    CheckInfo::new(UNANIMITY, "a transaction is committed only if every participant voted yes (AC3)"),
-    CheckInfo::new(
-        NON_TRIVIALITY,
-        "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4); not judged if a message is lost, or later than a timeout",
-    ),
-    MONEY_CONSERVED,
-    RESPONSES_MATCH_DECISIONS,
-    LINEARIZABLE,
-    STRICT_SERIALIZABLE,
-];
 
 const WRONG_HEURISTICS: &str = "commit.damaged";
 
@@ -168,17 +146,17 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
         false => Finding::not_judged(skip_reason),
     };
     if let Some(reason) = find_disturbance(run, &report.outcome) {
-        report.judge(NON_TRIVIALITY, Finding::not_judged(reason));
+        report.overrule(Rule::CommitWhenCalm, Finding::not_judged(reason));
     } else if let Some(evidence) = &run.monitor.needless_abort.0 {
-        report.judge(NON_TRIVIALITY, Finding::violated(evidence));
+        report.judge(Rule::CommitWhenCalm, Finding::violated(evidence));
     }
     let costs = Costs::from_facts(run, &report.outcome);
     let undecided: Vec<(u32, _)> =
         run.live().flat_map(|(id, node)| node.undecided_transactions().map(move |entry| (id, entry))).collect();
     let undecided_writer_count =
         undecided.iter().filter(|(_, (_, accesses, _))| accesses.iter().any(|access| access.is_write())).count();
-    report.judge(MONEY_CONSERVED, check_money_conserved(run, undecided_writer_count, &costs));
-    report.judge(RESPONSES_MATCH_DECISIONS, check_responses(run, report));
+    report.judge(Rule::MoneyConserved, check_money_conserved(run, undecided_writer_count, &costs));
+    report.judge(Rule::AnswersTrue, check_responses(run, report));
     report
         .judge(LINEARIZABLE, check_history(&LINEARIZABLE, ObjectType::Kv, "the workload has no registers; set object = \"kv\""));
     let no_lists = "the workload has no lists; set object = \"list-append\"";

@@ -4,7 +4,6 @@
 use crate::{AbortReason, Access, CommitActor, CommonOptions, Fact, LockOutcome, LockPolicy, Store, TxId, Value};
 use quorate::prelude::*;
 use quorate_engine::collections::Entry;
-use quorate_engine::{NodeId, NodeSet};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ResourceManager {

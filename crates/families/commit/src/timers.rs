@@ -3,7 +3,6 @@
 use crate::TxId;
 use quorate::deadlines::Deadlines;
 use quorate::prelude::*;
-use quorate::retransmission::Resends;
 use quorate_engine::waits::{name_timeout, start_timeout};
 
 /// The single engine timer that drives a node's [`TimerQueue`].

@@ -41,6 +41,7 @@ mod round_trips;
 mod tuning;
 
 pub use family::FAMILY;
+use quorate::judge::{CheckName, require};
 use quorate_engine::PropertyViolation;
 
 /// The check and the metric that fail if a protocol makes no progress.
@@ -48,7 +49,7 @@ const PROGRESS: &[&str] = &[quorate::run::CONVERGES.name, quorate::liveness::UNA
 
 type CheckResult = Result<(), PropertyViolation>;
 
-/// Returns a violation of `property` if `holds` is false. `evidence` builds the violation's message.
-fn ensure(property: &'static str, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
-    if holds { Ok(()) } else { Err(PropertyViolation { property, evidence: evidence() }) }
+/// Returns a violation of `check` if `holds` is false. `evidence` builds the violation's message.
+fn ensure(check: impl CheckName, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
+    require(holds, check, evidence)
 }

@@ -2,11 +2,10 @@
 //! variants that the checks must catch). All these protocols run the same actor, [`Replica`].
 
 use super::data::CrdtKind;
-use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
+use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK};
 use super::mistakes::Mistake;
-use super::monitor::STRONGLY_CONVERGES;
+use super::monitor::Rule;
 use super::replica::Replica;
-use super::replica::invariants::CAUSAL_HISTORY;
 use super::replica::message::Request;
 use super::replica::options::{Options, REPAIR, Refinements, declare_refinements, declare_repair};
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
@@ -15,20 +14,11 @@ use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
 use super::{law_tests, object, report};
-use quorate::check_info::CheckInfo;
-use quorate::job::{ClientOperation, Job, Report};
-use quorate::judge::{Cases, CasesOfChecks};
-use quorate::laws::Laws;
-use quorate::metric_info::MetricInfo;
-use quorate::mistakes::Variant;
 use quorate::options::conditions::{is, is_not};
-use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants as _};
-use quorate::registry::Protocol;
+use quorate::options::{Options as _, Variants as _};
+use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate::run_view::RunView;
-use quorate_engine::state::State;
 use quorate_epidemic::gossip::options::Rounds;
-use quorate_harness::declaration::Declaration;
 
 pub const G_COUNTER: Protocol = Protocol::fast::<Replicated<GCounter>>();
 pub const PN_COUNTER: Protocol = Protocol::fast::<Replicated<PnCounter>>();
@@ -64,6 +54,7 @@ pub(super) trait CrdtDeclaration: 'static {
     /// Type-specific options, checks and metrics, which are appended to the common ones.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
+    const CASES: &'static [CasesOfChecks] = &[];
     const METRICS: &'static [MetricInfo] = &[];
 
     /// Converts a scenario's client operation to a request, or explains why this data type does not support the operation.
@@ -157,6 +148,7 @@ impl CrdtDeclaration for BoundedCounter {
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
     const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["did"]), &[NEVER_OVERDRAWN_CHECK.name])];
     const METRICS: &'static [MetricInfo] = report::COUNTER_METRICS;
 }
 
@@ -224,6 +216,7 @@ impl CrdtDeclaration for LwwRegisters {
     const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE_CHECK];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["did"]), &[NO_LOST_UPDATE_CHECK.name])];
     const METRICS: &'static [MetricInfo] = report::LWW_METRICS;
 }
 
@@ -376,11 +369,6 @@ const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
 /// The replication options that all types share: the fields of [`Options`] that precede the fields of [`CrdtConfig`].
 const COMMON_OPTIONS: &[Field] =
     Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len() - Refinements::FIELDS.len() - [REPAIR].len()).0;
-const COMMON_CHECKS: &[CheckInfo] = &[
-    CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),
-    SPECIFICATION_CHECK,
-    DURABILITY_CHECK,
-];
 
 /// The protocol that replicates the data type `T`.
 pub(super) struct Replicated<T>(T);
@@ -401,13 +389,8 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     const SUMMARY: &'static str = T::SUMMARY;
     const SOURCE: &'static str = T::SOURCE;
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] =
-        concat_padded(COMMON_CHECKS, T::CHECKS).split_at(COMMON_CHECKS.len() + T::CHECKS.len()).0;
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["did"]), &["strongly-converges", "nothing-lost", "no-lost-update", "never-overdrawn", "specified"]),
-        (Cases::Facts(&["read"]), &["specified"]),
-        (Cases::Facts(&["did"]), &[CAUSAL_HISTORY]),
-    ];
+    const CHECKS: &'static [CheckInfo] = T::CHECKS;
+    const CASES: &'static [CasesOfChecks] = T::CASES;
     const METRICS: &'static [MetricInfo] =
         concat_padded(report::COMMON_METRICS, T::METRICS).split_at(report::COMMON_METRICS.len() + T::METRICS.len()).0;
     const SCENARIOS: &'static [&'static str] = T::SCENARIOS;
@@ -425,10 +408,10 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
         rules.include::<Options>();
         Options::restrict_rounds(rules);
         declare_refinements(rules, T::KIND);
-        rules.promise(&[CONVERGES.name, DURABILITY_CHECK.name], Rounds::suffice_to_converge());
+        rules.promise(&[CONVERGES.name, Rule::NothingLost.name()], Rounds::suffice_to_converge());
         if T::MAY_OMIT_REPAIR {
             let with_rounds = declare_repair(rules);
-            rules.promise(&[CONVERGES.name, DURABILITY_CHECK.name], with_rounds);
+            rules.promise(&[CONVERGES.name, Rule::NothingLost.name()], with_rounds);
         }
         if T::KIND == CrdtKind::LastWriterWins {
             rules.promise(&[NO_LOST_UPDATE_CHECK.name], is("wins", "last").and(is_not("clock", "wall")));
@@ -449,7 +432,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     }
 
     fn needs_past(check: &str) -> bool {
-        check != crate::monitor::STRONGLY_CONVERGES
+        check != Rule::StronglyConverges.name()
     }
 }
 

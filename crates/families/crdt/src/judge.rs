@@ -12,24 +12,10 @@ use super::types::causal::Change;
 use super::types::numbers::{BoundedOperation, ResettableOperation};
 use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
 use super::types::{Clock, Crdt, CrdtConfig, Dot, Origin, Request, Value, VersionVector, Winner};
-use quorate::check_info::CheckInfo;
-use quorate::job::Report;
-use quorate::judge::{Finding, IntoFinding, without_promise};
-use quorate::run_view::RunView;
-use quorate_check::Verdict;
+use quorate::judge::without_promise;
+use quorate::prelude::*;
 use quorate_check::visibility::{self, Event, EventKind, Observation, Specification, TypeValue};
-use quorate_engine::OpId;
-use quorate_engine::Time;
-use quorate_engine::collections::ChunkMap;
 use quorate_engine::operation_status::OperationStatus;
-
-pub(super) const SPECIFICATION_CHECK: CheckInfo =
-    CheckInfo::new("specified", "every read returns what the type's specification requires for the operations visible to it");
-
-pub(super) const DURABILITY_CHECK: CheckInfo = CheckInfo::new(
-    "nothing-lost",
-    "at the end every live replica has every acknowledged operation, unless its only copy was on a lost disk",
-);
 
 /// The specification of a data type. `None` for the text CRDT, which the module `texts` checks against the list specification.
 fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {

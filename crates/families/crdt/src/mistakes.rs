@@ -3,8 +3,8 @@
 //! names the check that must fail.
 
 use super::data::CrdtKind;
-use super::judge::{DURABILITY_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
-use super::monitor::STRONGLY_CONVERGES;
+use super::judge::NO_LOST_UPDATE_CHECK;
+use super::monitor::Rule;
 use super::types::{Clock, CrdtConfig, SetForm};
 use quorate::costs::Cost;
 use quorate_derive::Variant;
@@ -12,24 +12,24 @@ use quorate_derive::Variant;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A replica merges a delta even though an earlier delta is missing.
-    #[variant(caught_by = STRONGLY_CONVERGES)]
+    #[variant(caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "the replicas exchange full states", search = "the replicas exchange full states")]
     DeltaGap,
     /// A replica does not deduplicate operations: it applies each copy that arrives.
-    #[variant("counter-dup-op", caught_by = STRONGLY_CONVERGES)]
+    #[variant("counter-dup-op", caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "the replicas exchange full states", search = "the replicas exchange full states")]
     ApplyTwice,
     /// A replica that lost its disk keeps its old id and numbers its operations from 1 again. An id that it uses twice
     /// violates unique-updates.
-    #[variant(caught_by = DURABILITY_CHECK.name)]
+    #[variant(caught_by = Rule::NothingLost)]
     #[exempt(worlds = "no disk is lost", search = "no disk is lost")]
     ActorIdReuse,
 
     /// A merge adds counts instead of taking the maximum, so increments are counted more than once.
-    #[variant(caught_by = STRONGLY_CONVERGES)]
+    #[variant(caught_by = Rule::StronglyConverges)]
     SumMerge,
     /// A reset sets the counts to zero, so the next merge, which takes the maximum, restores the old counts.
-    #[variant("pncounter-reset", caught_by = STRONGLY_CONVERGES)]
+    #[variant("pncounter-reset", caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     ResetToZero,
     /// Timestamps come from the writer's wall clock, so a later write can lose to an earlier one.
@@ -37,42 +37,42 @@ pub enum Mistake {
     #[exempt(search = "shows only at the end of a run")]
     WallClock,
     /// If two writes have equal timestamps, each replica keeps the one that it received first.
-    #[variant("lww-tie", caught_by = STRONGLY_CONVERGES)]
+    #[variant("lww-tie", caught_by = Rule::StronglyConverges)]
     NoTieBreak,
     /// Values are versioned with one counter per server instead of one id (dot) per write. A write therefore also overwrites
     /// values on the same server that the writing client never read.
-    #[variant("vv-per-server", caught_by = SPECIFICATION_CHECK.name)]
+    #[variant("vv-per-server", caught_by = Rule::Specified)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     PerServerVersions,
     /// A removal deletes the element's tags without leaving a tombstone, so the next merge restores the element.
-    #[variant("orset-no-tombstone", caught_by = STRONGLY_CONVERGES)]
+    #[variant("orset-no-tombstone", caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     MissingTombstone,
     /// A tombstone is discarded before all replicas have seen it, so the removed element reappears.
-    #[variant("tombstone-doomstone", caught_by = STRONGLY_CONVERGES)]
+    #[variant("tombstone-doomstone", caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     EarlyTombstoneRemoval,
     /// All replicas use the same id, so a merge keeps only the larger of two concurrent counts.
-    #[variant("cart-id", caught_by = SPECIFICATION_CHECK.name)]
+    #[variant("cart-id", caught_by = Rule::Specified)]
     #[exempt(search = "shows only at the end of a run")]
     SharedReplicaId,
     /// A replica drops a removal that arrives before the matching addition.
-    #[variant("remove-first", caught_by = STRONGLY_CONVERGES)]
+    #[variant("remove-first", caught_by = Rule::StronglyConverges)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     DropEarlyRemoval,
     /// A negative count is shown as zero.
-    #[variant("clamp", caught_by = SPECIFICATION_CHECK.name)]
+    #[variant("clamp", caught_by = Rule::Specified)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     ClampNegative,
     /// An insertion goes directly after its left neighbour without skipping concurrent insertions, so replicas diverge.
-    #[variant("rga-no-skip", caught_by = STRONGLY_CONVERGES)]
+    #[variant("rga-no-skip", caught_by = Rule::StronglyConverges)]
     IgnoreConcurrentInserts,
     /// Characters are sorted by id instead of position, so replicas converge on a text that nobody typed.
-    #[variant(caught_by = SPECIFICATION_CHECK.name)]
+    #[variant(caught_by = Rule::Specified)]
     #[exempt(worlds = "clients only add and read", search = "shows only at the end of a run")]
     SortById,
     /// Moves are applied in order of arrival, so two concurrent moves can create a cycle.
-    #[variant("tree-move-cycle", caught_by = STRONGLY_CONVERGES)]
+    #[variant("tree-move-cycle", caught_by = Rule::StronglyConverges)]
     #[exempt(search = "shows only at the end of a run")]
     UncheckedMove,
     /// A replica sends its whole state where a delta would do.

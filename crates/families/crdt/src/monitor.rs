@@ -8,13 +8,28 @@ use super::replica::message::{Envelope, Fact};
 use super::replica::options::Options;
 use super::types::numbers::BoundedOperation;
 use super::types::{Dot, Value, VersionVector};
+use quorate::prelude::*;
 use quorate_check::list::Change;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
 use std::rc::Rc;
 
-/// The property that replicas with the same operations are in the same state.
-pub const STRONGLY_CONVERGES: &str = "strongly-converges";
+/// The checks of all data types.
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Replica)]
+pub enum Rule {
+    /// At every step, replicas that have applied the same operations are in the same state.
+    #[check(monitor, facts = ["did"])]
+    StronglyConverges,
+    /// Every read returns what the type's specification requires for the operations visible to it.
+    #[check(report, facts = ["did"], facts = ["read"])]
+    Specified,
+    /// At the end every live replica has every acknowledged operation, unless its only copy was on a lost disk.
+    #[check(report, facts = ["did"])]
+    NothingLost,
+    /// A replica logs operations in causal order, answers once its own are on disk, skips no delta, and never sends a state that
+    /// lacks what it had.
+    #[check(invariant = super::replica::invariants::CausalHistory, facts = ["did"])]
+    CausalHistory,
+}
 
 /// Identifies a set of operations: `(operation count, hash of the version vector)`. In this order, new sets sort near the end.
 type OperationSetId = (u64, u64);
@@ -80,13 +95,11 @@ impl CrdtMonitor {
         }
         let (count, other) = (operation_set.0, if first_node == node { "before".to_string() } else { first_node.to_string() });
         let evidence = format!("{node} has applied the same operations as {other} ({count} in total), but its state differs");
-        Err(PropertyViolation { property: STRONGLY_CONVERGES, evidence })
+        Err(Rule::StronglyConverges.violated(evidence))
     }
 }
 
 impl Monitor<Replica> for CrdtMonitor {
-    const PROPERTIES: &'static [&'static str] = &[STRONGLY_CONVERGES];
-
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::StateChanged { version_vector_hash, operation_count, digest } => {

@@ -2,8 +2,8 @@
 //! section includes a test that merging the run's states is commutative and idempotent.
 
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
-use super::judge::{self, DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK, TextChecker};
-use super::monitor::STRONGLY_CONVERGES;
+use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, TextChecker};
+use super::monitor::Rule;
 use super::replica::message::{Envelope, Fact};
 use super::replica::{Replica, costs};
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
@@ -37,10 +37,9 @@ const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report_ending(run, report, || describe_reads(final_values(run, "value")));
     let text_checker = TextChecker::default();
-    report
-        .judge(SPECIFICATION_CHECK, unless_measuring(run.job, || judge::check_specification(run, &text_checker).into_finding()));
+    report.judge(Rule::Specified, unless_measuring(run.job, || judge::check_specification(run, &text_checker).into_finding()));
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
-    report.judge(DURABILITY_CHECK, verdict);
+    report.judge(Rule::NothingLost, verdict);
     let value_size = run.job.setup.settings.value_size;
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| value_size.wire_len(&replica.state)).collect();
     report.metrics.extend(measure(run, report, &state_sizes, lost_with_disks_count));
@@ -314,7 +313,7 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let mut operations = run.client_calls.iter().zip(&report.outcome.operations);
     let needed_coordination = operations.any(|((request, _), outcome)| request.seen_counts.is_none() && needed_others(outcome));
     json!({
-        "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),
+        "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[Rule::StronglyConverges.name(), CONVERGES.name]),
         "commutative": is_commutative,
         "idempotent": is_idempotent,
         "coordination_required": needed_coordination,

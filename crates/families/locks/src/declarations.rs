@@ -48,11 +48,13 @@ pub(super) struct LeaseLock {
     renew_interval: Nanos,
 }
 
-const CASES: &[CasesOfChecks] = &[
-    (Cases::Facts(&["acquired"]), &["mutual-exclusion", "fencing-tokens"]),
-    (Cases::Facts(&["accepted"]), &["sections-apart"]),
-    (Cases::Facts(&["granted", "elected"]), &["leader-actions"]),
-];
+const EXCLUSION_CASES: CasesOfChecks = (Cases::Facts(&["acquired"]), &["mutual-exclusion"]);
+const TOKEN_CASES: CasesOfChecks = (Cases::Facts(&["acquired"]), &["fencing-tokens"]);
+const SECTION_CASES: CasesOfChecks = (Cases::Facts(&["accepted"]), &["sections-apart"]);
+const GRANT_CASES: CasesOfChecks = (Cases::Facts(&["granted"]), &["leader-actions"]);
+/// For the services that elect a leader.
+const CASES: &[CasesOfChecks] =
+    &[EXCLUSION_CASES, TOKEN_CASES, SECTION_CASES, (Cases::Facts(&["granted", "elected"]), &["leader-actions"])];
 
 impl Declaration for LeaseLock {
     common_declaration_items!(promises::declare_common);
@@ -62,7 +64,7 @@ impl Declaration for LeaseLock {
     const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
-    const CASES: &'static [CasesOfChecks] = CASES;
+    const CASES: &'static [CasesOfChecks] = &[EXCLUSION_CASES, TOKEN_CASES, SECTION_CASES, GRANT_CASES];
     const VARIANTS: &'static [Variant] = &[
         variant_info(Mistake::NoFencing),
         variant_info(Mistake::UnfencedReads),
@@ -200,7 +202,7 @@ impl Declaration for Redlock {
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
-    const CASES: &'static [CasesOfChecks] = CASES;
+    const CASES: &'static [CasesOfChecks] = &[EXCLUSION_CASES, SECTION_CASES, GRANT_CASES];
     const VARIANTS: &'static [Variant] = &[
         variant_info(Mistake::CountsLeaseFromGrant),
         variant_info(Mistake::CountsDuplicateGrants),

@@ -98,7 +98,8 @@ pub(crate) const AGREEMENT: &str = "agreement";
 pub(crate) const NO_CREATION_CHECK: CheckInfo = CheckInfo::new(NO_CREATION, "only messages that were broadcast are delivered");
 pub(crate) const NO_DUPLICATION_CHECK: CheckInfo =
     CheckInfo::new(NO_DUPLICATION, "no process delivers a message twice, not even after a crash");
-const ORDERED_CHECK: CheckInfo = CheckInfo::new(ORDERED, "every delivery respects the promised order: FIFO, causal or total");
+pub(crate) const ORDERED_CHECK: CheckInfo =
+    CheckInfo::new(ORDERED, "every delivery respects the promised order: FIFO, causal or total");
 pub(crate) const AGREEMENT_CHECK: CheckInfo = CheckInfo::new(
     AGREEMENT,
     "by the end, every correct process has delivered its own messages and all that other correct processes delivered; also rechecks integrity and order on the full history",

@@ -5,7 +5,7 @@
 //! may be [repeated](Judge::repeat) after a timeout.
 
 use crate::MessageId;
-use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Rate, Step, at_most};
+use quorate::costs::{Budget, ForcedWrites, Rate, at_most};
 use quorate::costs::{SharedTimers, no_longer};
 use quorate::label::Label;
 use quorate::prelude::*;

@@ -1,6 +1,5 @@
 //! The options with which the family's protocols repeat messages.
 
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

@@ -3,7 +3,7 @@
 
 use crate::MessageId;
 use quorate::dense_map::DenseMap;
-use quorate::invariants::{Input, Reply, Step, Support};
+use quorate::invariants::Support;
 use quorate::prelude::*;
 
 pub(crate) const STORED_BY_MAJORITY: &str = "stored-by-majority";
@@ -27,15 +27,13 @@ pub(crate) trait Sequencing: Actor {
     }
 }
 
-pub(crate) const fn check<A: Sequencing>() -> ActionCheck<A> {
-    ActionCheck::invariant::<Copies>(
-        STORED_BY_MAJORITY,
-        "if a sequencer or token can be replaced, a majority has a message on disk under its number before any process delivers it",
-    )
-}
+pub(crate) const CHECK: CheckInfo = CheckInfo::new(
+    STORED_BY_MAJORITY,
+    "if a sequencer or token can be replaced, a majority has a message on disk under its number before any process delivers it",
+);
 
 #[derive(Default)]
-struct Copies {
+pub(crate) struct Copies {
     holders: DenseMap<MessageId, Support<Slot>>,
     /// By process and channel, then by sequence number.
     undelivered: ChunkMap<(NodeId, u32), ChunkMap<u64, MessageId>>,

@@ -1,5 +1,6 @@
 //! Small data structures that know no job.
 
+pub(crate) mod constants;
 pub mod dense_map;
 pub(crate) mod footprint;
 pub(crate) mod hash_ring;

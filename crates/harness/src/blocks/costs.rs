@@ -28,7 +28,7 @@
 //! run. This one allows one vote for each request, and no forced write without a new record:
 //!
 //! ```text
-//! use quorate::harness::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step};
+//! use quorate::costs::{Budget, ForcedWrites};
 //!
 //! #[derive(Default)]
 //! struct Limits {

@@ -1,5 +1,6 @@
 //! The [`Declaration`] trait, which describes a protocol to the registry, to scenarios and to reports.
 
+use crate::base::constants::{ConstList, const_str_eq};
 use crate::declare::observed::MetricList;
 use crate::declare::registry::Protocol;
 use crate::declare::run;
@@ -19,7 +20,7 @@ use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::setup::Setup;
-use quorate_engine::{Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind};
+use quorate_engine::{ActionCheck, Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind, Monitor};
 
 /// The options type of a declared protocol.
 pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
@@ -53,14 +54,14 @@ pub trait Declaration: 'static {
     /// Whether a timer interrupts every update, as when a client holds a lock for a time. No chain of messages then leads from the
     /// request to the response, so `op.delays` has no value.
     const UPDATES_WAIT_FOR_TIMER: bool = false;
-    /// The protocol-specific checks: the monitor's properties and any checks that [`Declaration::report`] adds.
+    /// A ready-made list of checks that [`Declaration::report`] judges, such as that of a problem. The protocol's own checks are
+    /// in [`Actor::RULES`].
     const CHECKS: &'static [CheckInfo] = &[];
-    /// What each check judges, so that a check without any such case does not count as held. A check with several entries judges
-    /// them all. Without an entry, a check of the history judges the operations that succeeded, a monitor judges all facts, and a
-    /// check that [`Declaration::report`] adds may state its own count with `Finding::with_cases`.
+    /// What the checks judge that are not in [`Actor::RULES`]. A check with several entries judges them all.
+    #[doc(hidden)]
     const CASES: &'static [CasesOfChecks] = &[];
-    /// The checks whose result depends on when things happen, and not only on their order: those of leases, deadlines, ages and
-    /// clocks. An exhaustive search tries orders, so it lists these checks as not covered.
+    /// Those of these checks whose result depends on when things happen, and not only on their order.
+    #[doc(hidden)]
     const TIMED_CHECKS: &'static [&'static str] = &[];
     /// The metric that counts what the live nodes have not decided when a run ends. A search with lasting crashes looks for states
     /// in which it stays above 0.
@@ -92,6 +93,10 @@ pub trait Declaration: 'static {
     /// [`quorate_engine::Context::first_leader`]. That is the default in every family except `own`.
     const FIRST_LEADER_REFUSAL: Option<&'static str> =
         if const_str_eq(Self::FAMILY, "own") { Some("its declaration does not set FIRST_LEADER_REFUSAL to None") } else { None };
+
+    /// Whether a panic in the actor or in a check is a failure of the protocol. It is not if they only stand for other code.
+    #[doc(hidden)]
+    const ANSWERS_FOR_PANICS: bool = true;
 
     /// Builds the options of a run. Protocols that share an actor can override this to configure the actor differently.
     ///
@@ -170,7 +175,7 @@ pub trait Declaration: 'static {
         None
     }
 
-    /// Adds protocol-specific checks, metrics and evidence to the report of a run.
+    /// Adds metrics and evidence to the report of a run, and may excuse or revise its checks. It runs after all other judges.
     fn report(_run: &RunView<'_, Self::Actor>, _report: &mut Report) {}
 }
 
@@ -204,11 +209,11 @@ impl Protocol {
             variants: D::VARIANTS,
             checks: CheckList::<D>::ALL,
             action_checks: CheckList::<D>::ACTIONS,
-            cost_checks: CheckList::<D>::COSTS.split_at(D::Actor::COST_CHECKS.checks().len()).0,
+            cost_checks: CheckList::<D>::COSTS,
             order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::jobs::delivery_order::CHECKS } else { &[] },
             read_checks: CheckList::<D>::READS,
-            cases: D::CASES,
-            timed_checks: D::TIMED_CHECKS,
+            cases: run::cases::<D>,
+            timed_checks: CheckList::<D>::TIMED,
             kinds: <<D::Actor as Actor>::Message as Message>::KINDS,
             records: run::has_disk::<D>(),
             facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
@@ -243,14 +248,19 @@ impl Protocol {
 
 /// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, its checks of actions, then its
 /// history checks.
-struct CheckList<D>(D);
+pub(crate) struct CheckList<D>(D);
 
 impl<D: Declaration> CheckList<D> {
     const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, DIGESTS_MATCH_STATES] } else { &[] };
-    const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::Actor::ACTION_CHECKS.len() + D::GUARANTEES.len();
-    const ALL: &'static [CheckInfo] = Self::PADDED.split_at(Self::COUNT).0;
+    const OWN_COUNT: usize = D::Actor::RULES.checks.len() + D::CHECKS.len();
+    const ACTION_COUNT: usize = D::Actor::RULES.actions.len() + D::Actor::ACTION_CHECKS.len();
+    pub(crate) const ALL: &'static [CheckInfo] = Self::JOINED.as_slice();
+    pub(crate) const OWN: &'static [CheckInfo] = Self::ALL.split_at(Self::CONVERGENCE.len()).1.split_at(Self::OWN_COUNT).0;
     const ACTIONS: &'static [CheckInfo] =
-        Self::ALL.split_at(Self::CONVERGENCE.len() + D::CHECKS.len()).1.split_at(D::Actor::ACTION_CHECKS.len()).0;
+        Self::ALL.split_at(Self::CONVERGENCE.len() + Self::OWN_COUNT).1.split_at(Self::ACTION_COUNT).0;
+    const TIMED: &'static [&'static str] =
+        if D::Actor::RULES.timed.is_empty() { D::TIMED_CHECKS } else { Self::JOINED_TIMED.as_slice() };
+    const COSTS: &'static [CheckInfo] = Self::JOINED_COSTS.as_slice();
     /// Empty if every run judges that check anyway.
     const READS: &'static [CheckInfo] = match D::Object::MODEL {
         Model::Broadcast if !lists(Self::ALL, FINAL_READS_ARE_COMPLETE) => &[FINAL_READS_ARE_COMPLETE],
@@ -259,37 +269,47 @@ impl<D: Declaration> CheckList<D> {
         }
         _ => &[],
     };
-    /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
-    const PADDED: &'static [CheckInfo; CHECKS_MAX] = &{
-        let mut joined = [CheckInfo::new("", ""); CHECKS_MAX];
+    const JOINED: &'static ConstList<CheckInfo> = &{
+        assert!(
+            D::Actor::RULES.monitored.is_empty() || !<<D::Actor as Actor>::Monitor as Monitor<D::Actor>>::IS_ABSENT,
+            "a check has the judge `monitor`, but the actor has `type Monitor = ()`"
+        );
+        let mut joined = ConstList::new(CheckInfo::new("", ""));
+        joined.extend(Self::CONVERGENCE);
+        joined.extend(D::Actor::RULES.checks);
+        joined.extend(D::CHECKS);
+        push_action_checks(&mut joined, D::Actor::RULES.actions);
+        push_action_checks(&mut joined, D::Actor::ACTION_CHECKS);
         let mut index = 0;
-        while index < Self::COUNT {
-            let first_action_check = Self::CONVERGENCE.len() + D::CHECKS.len();
-            let first_guarantee = first_action_check + D::Actor::ACTION_CHECKS.len();
-            joined[index] = if index < Self::CONVERGENCE.len() {
-                Self::CONVERGENCE[index]
-            } else if index < first_action_check {
-                D::CHECKS[index - Self::CONVERGENCE.len()]
-            } else if index < first_guarantee {
-                let check = &D::Actor::ACTION_CHECKS[index - first_action_check];
-                CheckInfo::new(check.name(), check.summary())
-            } else {
-                history_check_info(D::GUARANTEES[index - first_guarantee], D::Object::MODEL)
-            };
+        while index < D::GUARANTEES.len() {
+            joined.push(history_check_info(D::GUARANTEES[index], D::Object::MODEL));
             index += 1;
         }
         joined
     };
-    /// The checks of cost, padded in the same way.
-    const COSTS: &'static [CheckInfo; COST_CHECKS_MAX] = &{
-        let (declared, mut padded) = (D::Actor::COST_CHECKS.checks(), [CheckInfo::new("", ""); COST_CHECKS_MAX]);
+    const JOINED_TIMED: &'static ConstList<&'static str> = &{
+        let mut joined = ConstList::new("");
+        joined.extend(D::Actor::RULES.timed);
+        joined.extend(D::TIMED_CHECKS);
+        joined
+    };
+    const JOINED_COSTS: &'static ConstList<CheckInfo, COST_CHECKS_MAX> = &{
+        let (declared, mut joined) = (D::Actor::COST_CHECKS.checks(), ConstList::new(CheckInfo::new("", "")));
         let mut index = 0;
         while index < declared.len() {
-            padded[index] = CheckInfo::new(declared[index].0.name(), declared[index].1);
+            joined.push(CheckInfo::new(declared[index].0.name(), declared[index].1));
             index += 1;
         }
-        padded
+        joined
     };
+}
+
+const fn push_action_checks<A: Actor>(list: &mut ConstList<CheckInfo>, checks: &[ActionCheck<A>]) {
+    let mut index = 0;
+    while index < checks.len() {
+        list.push(CheckInfo::new(checks[index].name(), checks[index].summary()));
+        index += 1;
+    }
 }
 
 const FINAL_READS_ARE_COMPLETE: CheckInfo =
@@ -303,7 +323,6 @@ const fn lists(checks: &[CheckInfo], wanted: CheckInfo) -> bool {
     index < checks.len()
 }
 
-const CHECKS_MAX: usize = 40;
 const COST_CHECKS_MAX: usize = 8;
 
 /// Looks up the name and summary of a history check.
@@ -325,14 +344,4 @@ const fn history_check_info(name: &str, model: Model) -> CheckInfo {
         index += 1;
     }
     panic!("GUARANTEES names an unknown check; see `quorate history check --list`")
-}
-
-/// Compares strings in a const context, where `==` is not available.
-const fn const_str_eq(left: &str, right: &str) -> bool {
-    let (left, right) = (left.as_bytes(), right.as_bytes());
-    let mut index = 0;
-    while index < left.len() && index < right.len() && left[index] == right[index] {
-        index += 1;
-    }
-    index == left.len() && index == right.len()
 }

@@ -5,10 +5,11 @@ use crate::declare::run::{CONVERGES, DIGESTS_MATCH_STATES};
 use crate::jobs::job::{Job, JobError, Report};
 use crate::jobs::options::OptionError;
 use crate::judging::judge::Finding;
+use quorate_engine::Actor;
 use quorate_engine::monitor::UNIQUE_UPDATES;
+use quorate_engine::rules::{action_checks, monitored_checks};
 use quorate_engine::setup::Setup;
 use quorate_engine::state::{Datum, State};
-use quorate_engine::{Actor, Monitor};
 
 pub const NEEDS_PAST: &str = "it needs the past, which [initial] leaves out";
 
@@ -17,8 +18,8 @@ pub(crate) fn prepare<D: Declaration>(run: &mut Setup, options: &OptionsOf<D>) -
     if let Err(error) = D::Actor::initial_disks(options, &initial.states(run.nodes)) {
         return Err(JobError::Options(OptionError { field: "initial", message: error.to_string() }));
     }
-    let mut monitored = <D::Actor as Actor>::Monitor::PROPERTIES.to_vec();
-    for check in D::Actor::ACTION_CHECKS {
+    let mut monitored = monitored_checks::<D::Actor>();
+    for check in action_checks::<D::Actor>() {
         monitored.push(check.name());
     }
     ignore_violations(run, monitored, D::needs_past);

@@ -6,6 +6,7 @@ pub mod fingerprint;
 pub(crate) mod given_values;
 pub mod initial;
 pub mod observed;
+mod panics;
 pub(crate) mod protocol;
 pub(crate) mod protocol_ref;
 pub mod registry;

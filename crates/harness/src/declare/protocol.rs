@@ -66,9 +66,9 @@ pub struct Protocol {
     pub order_checks: &'static [CheckInfo],
     /// The check of the clients' history that a scenario can expect, although the protocol's reads may be stale.
     pub read_checks: &'static [CheckInfo],
-    /// See [`Declaration::CASES`].
-    pub cases: &'static [CasesOfChecks],
-    /// See [`Declaration::TIMED_CHECKS`].
+    /// What each check judges.
+    pub cases: fn() -> Vec<CasesOfChecks>,
+    /// The checks whose result depends on when things happen. An exhaustive search tries only orders, so it does not cover them.
     pub timed_checks: &'static [&'static str],
     /// The kinds of message between replicas.
     pub kinds: &'static [MessageKind],
@@ -156,7 +156,7 @@ impl Protocol {
         cost_checks: &[],
         order_checks: &[],
         read_checks: &[],
-        cases: &[],
+        cases: Vec::new,
         timed_checks: &[],
         kinds: &[],
         records: false,

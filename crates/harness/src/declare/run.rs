@@ -4,14 +4,15 @@
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 //! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
-use crate::declare::declaration::{Declaration, OptionsOf, RequestOf};
-use crate::declare::{given_values, initial, observed, roles};
+use crate::declare::declaration::{CheckList, Declaration, OptionsOf, RequestOf};
+use crate::declare::{given_values, initial, observed, panics, roles};
 use crate::jobs::check_info::CheckInfo;
 use crate::jobs::job::{ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::jobs::options::OptionError;
 pub use crate::jobs::options::unknown_variant;
+use crate::judging::judge::derived::Judging;
 use crate::judging::judge::difference::describe_difference;
-use crate::judging::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
+use crate::judging::judge::{CasesOfChecks, DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::judging::objects::Object;
 use crate::judging::run_view::RunView;
 use crate::judging::{history, judge, liveness};
@@ -24,13 +25,15 @@ use quorate_engine::explore::SearchResult;
 use quorate_engine::finding::Status;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset};
-use quorate_engine::outcome::{OperationOutcome, Outcome};
+use quorate_engine::outcome::{CutShort, OperationOutcome};
+use quorate_engine::panics::catch_if;
+use quorate_engine::rules::{action_checks, monitored_checks};
 use quorate_engine::setup::{PlannedOperation, Population, Setup, Workload};
 use quorate_engine::simulate::{Run, Simulation};
 use quorate_engine::storm_limits::TimerStormLimits;
 use quorate_engine::trace::{OperationTexts, Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{Actor, Monitor, NodeId, NodeSet};
+use quorate_engine::{Actor, NodeId, NodeSet};
 use std::fmt::Debug;
 use std::rc::Rc;
 
@@ -129,39 +132,80 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
         causal_depths: &depths,
         monitor: &monitor,
     };
-    let request_of = |index: usize| client_calls.get(index).map(|(request, _)| request as &dyn Debug);
-    let state_of = |node: usize| replicas[node].as_ref().expect("the node is up").declared_state(options);
-    let final_states = D::converges(options).then(|| FinalStates {
-        replicas: final_digests(&view),
-        guarantee: D::Actor::update_guarantee(options),
-        request_of: &request_of,
-        state_of: &state_of,
-    });
-    let mut report = start_report(job, outcome, final_states, <D::Actor as Actor>::Monitor::PROPERTIES);
-    D::Actor::ACTION_CHECKS.iter().for_each(|check| add_monitored(&mut report, check.name()));
+    let mut report =
+        Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None };
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
-    check_guarantees(job, &mut report, D::GUARANTEES, &history);
-    D::report(&view, &mut report);
-    crate::judging::orders::judge_applied_updates(job, &mut report);
-    // Reports name the harm before the step that led to it.
-    let is_invariant = |name| D::Actor::ACTION_CHECKS.iter().any(|check| check.is_invariant() && check.name() == name);
-    list_last(&mut report, &is_invariant);
-    add_cost_checks(&mut report);
-    let on_facts = if D::Actor::monitor_sees_messages(options) { &[] } else { <D::Actor as Actor>::Monitor::PROPERTIES };
-    let tolerates_liars = D::fault_model(options, job.setup.nodes).tolerates(FaultClass::Byzantine);
-    judge::apply_rules(
-        job,
-        &mut report,
-        &DeclaredChecks { cases: D::CASES, own: D::CHECKS, guarantees: D::GUARANTEES, on_facts, tolerates_liars },
-    );
-    initial::set_aside_checks(job, &mut report, D::needs_past);
-    doubt_checks_of_update_ids(&mut report, D::GUARANTEES);
+    // A handler that has panicked leaves the run half done, so the protocol's judges must not see it.
+    if report.outcome.panic().is_none()
+        && let Some(panic) = catch_if(D::ANSWERS_FOR_PANICS, &mut || apply_checks::<D>(&view, &mut report, &history))
+    {
+        report.outcome.cut_short = Some(CutShort::Panic(panic));
+    }
+    panics::judge(job, &mut report, CheckList::<D>::ALL);
     // This comes last, because `D::report` may replace the list of metrics.
     observed::add_metrics(&mut report, D::OBSERVED);
     liveness::qualify_unanswered(&mut report);
     report.outcome.observations.declare_marks(D::MARKS);
     attach_history(job, &mut report, &history);
     report
+}
+
+fn apply_checks<D: Declaration>(view: &RunView<'_, D::Actor>, report: &mut Report, history: &dyn Fn(&Report) -> History) {
+    let RunView { job, options, replicas, client_calls, .. } = *view;
+    let request_of = |index: usize| client_calls.get(index).map(|(request, _)| request as &dyn Debug);
+    let state_of = |node: usize| replicas[node].as_ref().expect("the node is up").declared_state(options);
+    let final_states = D::converges(options).then(|| FinalStates {
+        replicas: final_digests(view),
+        guarantee: D::Actor::update_guarantee(options),
+        request_of: &request_of,
+        state_of: &state_of,
+    });
+    let monitored = monitored_checks::<D::Actor>();
+    start_report(job, report, final_states, &monitored);
+    action_checks::<D::Actor>().for_each(|check| add_monitored(report, check.name()));
+    check_guarantees(job, report, D::GUARANTEES, history);
+    if let Some(judging) = Judging::<D::Actor>::of_actor() {
+        (judging.at_end)(view, report);
+    }
+    D::report(view, report);
+    crate::judging::orders::judge_applied_updates(job, report);
+    // Reports name the harm before the step that led to it.
+    let is_invariant = |name| action_checks::<D::Actor>().any(|check| check.is_invariant() && check.name() == name);
+    list_last(report, &is_invariant);
+    add_cost_checks(report);
+    let own = CheckList::<D>::OWN;
+    add_missing_checks(report, own);
+    let on_facts = if D::Actor::monitor_sees_messages(options) { &[] } else { &monitored[..] };
+    let tolerates_liars = D::fault_model(options, job.setup.nodes).tolerates(FaultClass::Byzantine);
+    let declared = DeclaredChecks { cases: &cases::<D>(), own, guarantees: D::GUARANTEES, on_facts, tolerates_liars };
+    judge::apply_rules(job, report, &declared);
+    initial::set_aside_checks(job, report, D::needs_past);
+    doubt_checks_of_update_ids(report, D::GUARANTEES);
+}
+
+/// What each check of the protocol judges.
+#[inline(never)]
+pub(crate) fn cases<D: Declaration>() -> Vec<CasesOfChecks> {
+    [Judging::<D::Actor>::of_actor().map_or(&[][..], |judging| judging.cases), D::CASES].concat()
+}
+
+/// Adds the violations that the report lacks, whatever their names, and the `declared` checks that nothing has judged.
+fn add_missing_checks(report: &mut Report, declared: &[CheckInfo]) {
+    let is_missing = |report: &Report, name: &str| report.checks.iter().all(|check| check.name != name);
+    for index in 0..report.outcome.violations.len() {
+        let property = report.outcome.violations[index].broken.property;
+        if is_missing(report, property) {
+            add_monitored(report, property);
+        }
+    }
+    // Only `--verify` asks for the check of digests.
+    for check in declared.iter().filter(|check| check.name != DIGESTS_MATCH_STATES.name) {
+        if is_missing(report, check.name) {
+            let reason = "the protocol declares this check, but nothing judged it; judge it in `Declaration::report`, \
+                with `Finding::not_judged` if it does not apply";
+            report.judge(*check, judge::Finding::undecided(reason));
+        }
+    }
 }
 
 /// A check that follows updates by their ids cannot see the loss of one whose id another has. Checks of the history use no ids.
@@ -186,9 +230,7 @@ fn final_digests<A: Actor>(run: &RunView<'_, A>) -> Vec<eventual::Replica> {
 
 /// Starts a report with the checks of convergence and of the monitor's `properties`. `final_states` is `None` if the protocol
 /// need not converge.
-fn start_report(job: &Job<'_>, outcome: Outcome, final_states: Option<FinalStates<'_>>, properties: &[&'static str]) -> Report {
-    let mut report =
-        Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None };
+fn start_report(job: &Job<'_>, report: &mut Report, final_states: Option<FinalStates<'_>>, properties: &[&'static str]) {
     if let Some(final_states) = &final_states {
         let finding = check_convergence(final_states, &report.outcome);
         if !matches!(finding.status, Status::Held | Status::NothingSeen) {
@@ -204,12 +246,11 @@ fn start_report(job: &Job<'_>, outcome: Outcome, final_states: Option<FinalState
     if job.setup.verify && (final_states.is_some() || report.outcome.verified > 0) {
         report.judge(DIGESTS_MATCH_STATES, check_digests(&report.outcome));
     }
-    properties.iter().for_each(|property| add_monitored(&mut report, property));
+    properties.iter().for_each(|property| add_monitored(report, property));
     // This property applies to every protocol. Report it only if it is violated.
     if report.outcome.violations.iter().any(|violation| violation.broken.property == UNIQUE_UPDATES) {
-        add_monitored(&mut report, UNIQUE_UPDATES);
+        add_monitored(report, UNIQUE_UPDATES);
     }
-    report
 }
 
 fn add_monitored(report: &mut Report, property: &'static str) {
@@ -292,6 +333,7 @@ pub fn prepare<D: Declaration>(
 ) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.clone(), D::ROLES)?;
     run.settings.is_quiescent = D::IS_QUIESCENT;
+    run.settings.catches_panics = D::ANSWERS_FOR_PANICS;
     run.settings.storm_queue_max = Some(STORM_QUEUE_MAX);
     run.settings.timer_storm_limits = Some(TimerStormLimits::COMPILED);
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());

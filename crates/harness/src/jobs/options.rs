@@ -9,6 +9,7 @@ mod tables;
 pub mod tuning;
 mod value;
 
+use crate::base::constants::const_str_eq;
 use crate::jobs::job::Job;
 use crate::jobs::mistakes::{Exemption, Variant};
 pub use field::{Choice, Field, OptionType};
@@ -206,6 +207,19 @@ pub trait Choices: Sized {
     const CHOICES: &'static [Choice];
 
     fn from_name(name: &str) -> Option<Self>;
+}
+
+/// Returns `name`, which is the default of an option.
+///
+/// # Panics
+/// At compile time, if no choice has that name.
+pub const fn choice_named(choices: &[Choice], name: &'static str) -> &'static str {
+    let mut index = 0;
+    while index < choices.len() && !const_str_eq(choices[index].name, name) {
+        index += 1;
+    }
+    assert!(index < choices.len(), "the default is none of the option's choices; write a variant, such as `Mode::Push`");
+    name
 }
 
 /// Reads the choice option `name` as an enum.

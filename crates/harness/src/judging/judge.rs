@@ -1,11 +1,12 @@
-//! How protocols are judged. A check states a [`Finding`] with [`Report::judge`], and says what it judges in
-//! [`Declaration::CASES`](crate::declaration::Declaration::CASES). Two rules then apply to all protocols: a check that saw no case
+//! How protocols are judged. A check states a [`Finding`], and its declaration names the [`Cases`] that it judges.
+//! Two rules then apply to all protocols: a check that saw no case
 //! is not judged, and neither is [liveness](Finding::stalled) under a lasting fault that prevents it.
 //!
 //! This file has the history checks of all protocols that replicate the standard state machine ([`crate::machine`]).
 
 mod cases;
 mod convergence;
+pub(crate) mod derived;
 pub(crate) mod difference;
 mod locks;
 pub mod measuring;
@@ -83,6 +84,10 @@ impl<A: Actor<Request = Request, Response = Response>> ServesObject for A {}
 
 const TOTAL_ORDER_CHECKS: [CheckInfo; 5] =
     [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, MUTUAL_EXCLUSION, FENCING_TOKENS];
+
+/// The checks of [`consistency_findings`].
+pub const CONSISTENCY_CHECKS: &[CheckInfo] =
+    &[LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, MUTUAL_EXCLUSION, FENCING_TOKENS, READS_WERE_WRITTEN];
 
 /// Builds the history of all client operations.
 pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> History {

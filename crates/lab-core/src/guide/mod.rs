@@ -39,7 +39,7 @@ pub struct Trial {
 /// What a search learns from one run.
 #[derive(Clone, Debug)]
 pub struct TrialResult {
-    verdict: VerdictStatus,
+    pub verdict: VerdictStatus,
     features: Vec<(u64, Time)>,
     marks: Vec<(&'static str, u64)>,
 }

@@ -5,6 +5,7 @@ use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
 use quorate_check::Verdict;
 use quorate_engine::operation_status::OperationStatus;
+use quorate_engine::panics::NO_PANICS;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
@@ -28,7 +29,7 @@ pub enum Recurrence {
     TooShort,
     /// The run cannot decide the check or expectation.
     Undecided,
-    /// The scenario is invalid or the protocol panicked.
+    /// The scenario is invalid or the protocol panicked at another line than in the original run.
     Error,
 }
 
@@ -84,6 +85,8 @@ pub(crate) struct Failure {
     /// The number of operations that the original run answers only in the extra time.
     late_answers: usize,
     pub(crate) event_count: u64,
+    /// The source line of the panic that ended the original run, if one did.
+    panic_location: Option<String>,
 }
 
 impl Failure {
@@ -145,6 +148,7 @@ impl Failure {
             extra_time: plan.duration.clamp(SECOND, 60 * SECOND),
             late_answers: 0,
             event_count: report.outcome.events,
+            panic_location: report.outcome.panic().map(|panic| panic.location.clone()),
         };
         if failure.may_be_cut_off(plan)
             && let Ok(longer) = run(&failure.lengthened(plan), report.seed)
@@ -189,6 +193,9 @@ impl Failure {
     }
 
     fn compare(&self, report: &RunReport<'_>) -> Recurrence {
+        if report.outcome.panic().is_some_and(|panic| Some(&panic.location) != self.panic_location.as_ref()) {
+            return Recurrence::Error;
+        }
         match self.symptom_in(report) {
             Symptom::Holds => Recurrence::Holds,
             Symptom::Undecided => Recurrence::Undecided,
@@ -234,6 +241,10 @@ fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {
 
 /// `None` if the check is not judged, as when it saw no case. It has then neither held nor failed.
 fn check_status(report: &RunReport<'_>, name: &str) -> Option<VerdictStatus> {
+    // A report lists this check only if it is violated.
+    if name == NO_PANICS && report.outcome.panic().is_none() {
+        return Some(VerdictStatus::Held);
+    }
     let check = report.checks.iter().find(|check| check.name == name && !matches!(check.verdict, Verdict::NotJudged(_)))?;
     Some(status_of_check(&check.verdict))
 }

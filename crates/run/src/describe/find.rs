@@ -5,6 +5,7 @@ use super::kind::TopicKind;
 use super::topic::{CheckMeaning, Topic};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::monitor::UNIQUE_UPDATES;
+use quorate_engine::panics::NO_PANICS;
 use quorate_harness::registry::Registry;
 
 /// Whether two dotted paths are equal. `NAME` in the known one stands for the name of any table.
@@ -24,16 +25,21 @@ pub fn find(registry: &Registry, name: &str) -> Vec<Topic> {
 /// All topics with their names, for a caller that looks up several.
 pub struct TopicIndex(Vec<(Topic, Vec<String>)>);
 
+/// Reports name these checks, but no list has them, because a scenario cannot expect them.
+const UNLISTED_CHECKS: [(&str, &str); 2] = [
+    (UNIQUE_UPDATES, "no two operations get the same update id; a report shows this check only if it is violated"),
+    (NO_PANICS, "no handler or check of a protocol in Rust panics; a report shows this check only if it is violated"),
+];
+
 impl TopicIndex {
     pub fn new(registry: &Registry) -> TopicIndex {
         let with_names = |topic: Topic| {
             let names = topic.names();
             (topic, names)
         };
-        // Reports name this check, but no list has it, because a scenario cannot expect it.
-        let summary = "no two operations get the same update id; a report shows this check only if it is violated";
-        let unlisted = Topic::Check(UNIQUE_UPDATES, vec![CheckMeaning { summary, protocols: registry.names().collect() }]);
-        TopicIndex(TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)).chain([unlisted]).map(with_names).collect())
+        let unlisted = UNLISTED_CHECKS
+            .map(|(name, summary)| Topic::Check(name, vec![CheckMeaning { summary, protocols: registry.names().collect() }]));
+        TopicIndex(TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)).chain(unlisted).map(with_names).collect())
     }
 
     /// See [`find`].

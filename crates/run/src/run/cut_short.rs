@@ -22,12 +22,13 @@ pub(super) fn judge(report: &mut Report) {
         ),
         CutShort::TimerStorm(_) => (NO_STORM, ", so that time hardly moves. Give it a longer delay"),
         CutShort::Exhaustion(_) => (NO_OVERFLOW, ". Shorten the run, or inject fewer faults"),
+        CutShort::Panic(_) => return,
     };
     let reason = format!("at {}, {}{remedy}", format_seconds(report.outcome.ended.seconds()), describe(cause));
     let checks: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
     for check in checks {
         if !is_final_violation(report, check) {
-            report.judge(check, Finding::nothing_seen(CUT_SHORT));
+            report.overrule(check, Finding::nothing_seen(CUT_SHORT));
         }
     }
     report.judge_first([(check, Finding::undecided(reason))]);
@@ -40,6 +41,7 @@ pub(super) fn describe(cause: &CutShort) -> String {
             format!("the timer {timer} of {node} fires again and again with a delay of {}", format_duration(*delay))
         }
         CutShort::Exhaustion(Exhaustion { node, counter }) => format!("{node} has used up its {counter}"),
+        CutShort::Panic(panic) => panic.to_string(),
     }
 }
 
@@ -48,5 +50,6 @@ pub(super) fn name(cause: &CutShort) -> &'static str {
         CutShort::Storm(_) => "storm of messages",
         CutShort::TimerStorm(_) => "storm of timers",
         CutShort::Exhaustion(_) => "counter used up",
+        CutShort::Panic(_) => "panic",
     }
 }

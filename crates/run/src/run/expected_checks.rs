@@ -10,6 +10,7 @@ use quorate_harness::job::{Job, Report, ReportDetail};
 use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::expect::checks::CUT_SHORT;
 use quorate_scenario::expect::checks::{ANSWERED, BACK_TO_NORMAL};
 use quorate_scenario::expect::{Claim, Expectation};
 use quorate_scenario::plan::Plan;
@@ -20,13 +21,16 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
         let outcome = &report.outcome;
         let finding = match report.finding(check) {
             Some(finding) if finding.status == Status::NotJudged && has_report_hung(report) => continue,
+            None if outcome.panic().is_some() && [CONVERGES.name, ANSWERED.name].contains(&check) => {
+                Finding::nothing_seen(CUT_SHORT)
+            }
             Some(finding) => decide(plan, job, finding, outcome),
             None if check == CONVERGES.name => check_published_convergence(&outcome.convergence),
             None if check == ANSWERED.name => answered::judge(plan, job, outcome),
             None => continue,
         };
         if report.finding(check).is_none_or(|before| before.status != finding.status || finding.is_liveness) {
-            report.judge(check, name_obstacle(finding, outcome));
+            report.overrule(check, name_obstacle(finding, outcome));
         }
     }
 }
@@ -35,7 +39,9 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
 pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     let of_reads = plan.protocol.read_checks.iter();
     for check in of_reads.chain([&BACK_TO_NORMAL]).filter(|check| has_expectation_on(plan, check.name)) {
-        if let Some(finding) = judge_on_request(plan, job, check.name, &report.outcome) {
+        if report.outcome.panic().is_some() {
+            report.judge(check.name, Finding::nothing_seen(CUT_SHORT));
+        } else if let Some(finding) = judge_on_request(plan, job, check.name, &report.outcome) {
             report.judge(check.name, finding);
         }
     }
@@ -54,7 +60,7 @@ pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
             let reason = format!("{}; {}", finding.evidence, finding.reason);
             finding = finding.because(Status::NotJudged, reason);
         }
-        report.judge(finding.check, finding);
+        report.overrule(finding.check, finding);
     }
 }
 

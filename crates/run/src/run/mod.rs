@@ -75,6 +75,7 @@ use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::panics::NO_PANICS;
 use quorate_engine::script::Record;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -306,10 +307,12 @@ fn id_of_scenario(plan: &Plan) -> u64 {
 /// Only what a monitor has seen stands, since that may have ended the run.
 fn withdraw_checks_if_off(job: &Job<'_>, report: &mut Report) {
     let Some(unjudged) = unjudged(job) else { return };
-    let is_seen = |check: &&str| report.outcome.violations.iter().any(|violation| violation.broken.property == *check);
+    let is_seen = |check: &&str| {
+        *check == NO_PANICS || report.outcome.violations.iter().any(|violation| violation.broken.property == *check)
+    };
     let withdrawn: Vec<&str> = report.checks.iter().map(|check| check.name).filter(|check| !is_seen(check)).collect();
     for check in withdrawn {
-        report.judge(check, unjudged.clone());
+        report.overrule(check, unjudged.clone());
     }
 }
 

@@ -209,12 +209,9 @@ impl RunReport<'_> {
             let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));
             caveats.push(RunCaveat { kind: CaveatKind::EndedEarly, detail });
         }
-        caveats.extend(
-            self.outcome
-                .cut_short
-                .iter()
-                .map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }),
-        );
+        // A panic has ended the run as a violation.
+        let cause = self.outcome.cut_short.as_ref().filter(|_| self.outcome.panic().is_none());
+        caveats.extend(cause.map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }));
         let idle = self.faults_without_effect().into_iter().map(|fault| (fault.result, fault.description));
         let (untriggered, mut faults): (Vec<_>, Vec<_>) = idle.partition(|(result, _)| *result == FaultResult::NotTriggered);
         let late_changes = self.plan.network.changes.iter().filter(|change| change.at >= self.outcome.ended);

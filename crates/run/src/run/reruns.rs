@@ -63,7 +63,7 @@ pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: 
         if finding.status == Status::Undecided {
             finding.evidence = std::mem::take(&mut finding.reason);
         }
-        report.judge(finding.check, finding.because(Status::TooShort, remedy));
+        report.overrule(finding.check, finding.because(Status::TooShort, remedy));
     }
     lasting_faults::withdraw_hindered_violations(plan, job, report);
 }

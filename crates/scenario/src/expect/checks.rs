@@ -3,6 +3,7 @@
 use super::RunResults;
 use crate::metrics::Trait;
 use quorate_check::Verdict;
+use quorate_engine::panics::NO_PANICS;
 use quorate_harness::check_info::CheckInfo;
 use quorate_harness::hosted::{HANDLERS_RETURN, YIELDS};
 use quorate_harness::judge::{Finding, Status, finding_behind};
@@ -31,7 +32,7 @@ pub const TESTED: &str = "tested";
 pub const CUT_SHORT: &str = "the simulator cut the run short";
 
 pub fn is_cut_short(run: &impl RunResults) -> bool {
-    [NO_STORM, NO_OVERFLOW].iter().any(|check| run.check(check).is_some())
+    [NO_STORM, NO_OVERFLOW, NO_PANICS].iter().any(|check| run.check(check).is_some())
 }
 
 /// The checks that a hang violates.
@@ -68,9 +69,9 @@ pub fn has_status(run: &impl RunResults, check: &'static str, status: Status) ->
 /// The checks of a program whose violation ends the run.
 const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
 
-/// The checks of a program or a class whose violation ends the run.
+/// The checks of a program, a class or a protocol in Rust whose violation ends the run.
 pub fn conduct_checks() -> impl Iterator<Item = &'static str> {
-    PROGRAM_CONDUCT.into_iter().chain(quorate_harness::hosted::PYTHON_CONDUCT.map(|check| check.name))
+    PROGRAM_CONDUCT.into_iter().chain(quorate_harness::hosted::PYTHON_CONDUCT.map(|check| check.name)).chain([NO_PANICS])
 }
 
 /// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement

@@ -7,6 +7,7 @@ mod aggregate;
 mod bound;
 mod censoring;
 pub mod checks;
+pub mod declared_names;
 pub(crate) mod derived;
 pub(crate) mod direction;
 mod estimate;

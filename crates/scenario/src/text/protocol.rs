@@ -5,6 +5,7 @@ use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
 use super::tree::{Position, SyntaxNode};
+use crate::expect::declared_names::unknown_names;
 use crate::plan::{default_at_round_trip, resend_intervals, scaled_timer};
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
@@ -34,6 +35,9 @@ pub(crate) struct ProtocolChoice {
 pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -> Option<ProtocolChoice> {
     let (protocol, options) = problems.record(find_protocol(root))?;
     let section = root.get("protocol")?;
+    for unknown in unknown_names(protocol.0, protocol.rules()) {
+        problems.add(section.problem(unknown).with_help("correct the protocol's declaration in Rust"));
+    }
     // The options of the other protocols are read too, so that their parameters count as used. Their problems matter unless an
     // override has chosen the protocol, because then the other overrides need not suit them.
     let mut ignored = Problems::default();

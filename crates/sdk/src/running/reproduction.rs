@@ -66,12 +66,8 @@ impl Reproduction {
 
     /// The run that the report's headline is about, or else the first that fails, or all runs if there is none.
     pub(crate) fn of_report(report: &RunSummary<'_>) -> Reproduction {
-        if let Some(seed) = report.seed_of_headline() {
-            let violated = report
-                .checks
-                .iter()
-                .filter(|check| check.standing == VerdictStatus::Failed && check.first_failed_seed == Some(seed));
-            return Reproduction::of_check(report, headline_check(violated.map(|check| check.name)), seed);
+        if let Some((check, seed)) = report.headline_violation() {
+            return Reproduction::of_check(report, Some(check), seed);
         }
         let first_failed_run = |case: &Case| {
             let finding = case.expectation.as_ref().and_then(|name| report.finding(name));

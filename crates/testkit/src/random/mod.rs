@@ -46,8 +46,7 @@ pub fn random_scenarios_have_all_properties(suite: &Suite) {
         let (mut counts, mut failures) = (BTreeMap::new(), Vec::new());
         let mut trial = Trial { registry: &registry, scenario: &scenario, counts: &mut counts, failures: &mut failures };
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| trial.test(&mut dice))) {
-            let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            let evidence = message.unwrap_or("a panic without a message").to_string();
+            let evidence = quorate_engine::panics::message_of(&*panic).to_string();
             failures.push(Failure { property: NO_PANIC, subject: without_numbers(&evidence), evidence, text: scenario.text });
         }
         if folder.is_some() {

@@ -10,12 +10,14 @@
 //! assert_eq!(state.get("log").items().unwrap()[2].integer::<u64>(), Ok(2));
 //! ```
 
+pub mod derived;
 pub mod initial;
 pub mod log;
 mod values;
 
 pub use crate::base::datum::Datum;
 use crate::base::id::NodeId;
+pub use derived::NodeState;
 pub use initial::{InitialError, past_operation};
 use std::fmt;
 

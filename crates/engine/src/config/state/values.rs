@@ -1,7 +1,10 @@
 //! Builds, reads and prints the values of declared state.
 
 use super::Datum;
-use crate::base::id::{NodeId, UpdateId};
+use crate::base::collections::{ChunkMap, ChunkSet};
+use crate::base::id::{NodeId, NodeSet, OpId, UpdateId};
+use crate::base::time::Time;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{self, Display, Formatter};
 
 macro_rules! convert {
@@ -16,16 +19,49 @@ macro_rules! convert {
 }
 
 convert! {
-    u32, u64, i64, usize => |number| Datum::Integer(number as i128);
+    u8, u16, u32, u64, usize, i8, i16, i32, i64, isize => |number| Datum::Integer(number as i128);
     bool => Datum::Bool;
     f64 => Datum::Float;
     String => Datum::Text;
-    &str, NodeId, UpdateId => |name| Datum::Text(name.to_string());
+    &str, char, NodeId, UpdateId => |name| Datum::Text(name.to_string());
+    i128 => Datum::Integer;
+    u128 => |number| i128::try_from(number).map_or_else(|_| Datum::Text(number.to_string()), Datum::Integer);
+    OpId => |operation| operation.0.into();
+    Time => |time| time.0.into();
+    NodeSet => |nodes| Datum::list(nodes.iter());
 }
 
 impl<T: Into<Datum>> From<Option<T>> for Datum {
     fn from(value: Option<T>) -> Datum {
         value.map_or(Datum::Null, Into::into)
+    }
+}
+
+macro_rules! convert_collections {
+    ($(<$($parameter:ident),+> $source:ty => |$value:pat_param| $datum:expr;)+) => {$(
+        impl<$($parameter: Into<Datum>),+> From<$source> for Datum {
+            fn from($value: $source) -> Datum {
+                $datum
+            }
+        }
+    )+};
+}
+
+convert_collections! {
+    <T> Vec<T> => |items| Datum::list(items);
+    <T> VecDeque<T> => |items| Datum::list(items);
+    <T> BTreeSet<T> => |items| Datum::list(items);
+    <T> ChunkSet<T> => |items| Datum::list(items);
+    <K, V> BTreeMap<K, V> => |entries| Datum::map(entries);
+    <K, V> ChunkMap<K, V> => |entries| Datum::map(entries);
+    <A, B> (A, B) => |(a, b)| Datum::List(vec![a.into(), b.into()]);
+    <A, B, C> (A, B, C) => |(a, b, c)| Datum::List(vec![a.into(), b.into(), c.into()]);
+    <A, B, C, D> (A, B, C, D) => |(a, b, c, d)| Datum::List(vec![a.into(), b.into(), c.into(), d.into()]);
+}
+
+impl<T: Into<Datum>, const N: usize> From<[T; N]> for Datum {
+    fn from(items: [T; N]) -> Datum {
+        Datum::list(items)
     }
 }
 

@@ -55,9 +55,6 @@ impl Debug for ErasedMonitor {
 }
 
 impl Monitor<ErasedActor> for ErasedMonitor {
-    /// Unused: reports read the properties from the protocol's own monitor, which is unwrapped after the run.
-    const PROPERTIES: &'static [&'static str] = &[];
-
     fn start(&mut self, run: &Setup) {
         self.make_mut().on_start(run);
     }

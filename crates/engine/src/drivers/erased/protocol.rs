@@ -14,6 +14,7 @@ use crate::devices::disk::Retention;
 use crate::protocol::actions::{Checkers, CostModel};
 use crate::protocol::actor::{Actor, ClientStep, UpdateGuarantee};
 use crate::protocol::context::Effect;
+use crate::protocol::rules::action_checks;
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -37,7 +38,7 @@ pub(crate) struct ErasedProtocol {
 
 impl ErasedProtocol {
     pub(super) fn new<A: Actor>(options: A::Options) -> ErasedProtocol {
-        let shared = A::ACTION_CHECKS.iter().filter(|check| !check.is_invariant());
+        let shared = action_checks::<A>().filter(|check| !check.is_invariant());
         ErasedProtocol {
             message_kinds: A::message_kinds(&options),
             fact_kinds: A::fact_kinds(&options),
@@ -47,9 +48,14 @@ impl ErasedProtocol {
             reads_clocks: Rc::new(Cell::new(A::reads_clocks(&options))),
             new_checkers: erased_checkers::<A>,
             monitor_sees_messages: A::monitor_sees_messages(&options),
-            monitored_checks: A::monitored_properties(&options).iter().copied().chain(shared.map(|check| check.name())).collect(),
+            monitored_checks: A::monitored_properties(&options).into_iter().chain(shared.map(|check| check.name())).collect(),
             functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
         }
+    }
+
+    /// Drops the effects of a handler that has panicked. All worlds of a search share their buffer.
+    pub(crate) fn discard_effects(&self) {
+        self.functions.discard_effects();
     }
 
     #[inline]
@@ -77,6 +83,7 @@ pub(super) trait ProtocolFunctions: Any {
     fn retention(&self, record: &ErasedValue) -> Retention;
     fn initial_disks(&self, states: &[State]) -> Result<Vec<Vec<ErasedValue>>, InitialError>;
     fn timer_name(&self, node: NodeId, index: usize) -> String;
+    fn discard_effects(&self);
 }
 
 impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
@@ -141,5 +148,9 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
 
     fn timer_name(&self, node: NodeId, index: usize) -> String {
         A::timer_name(&self.options, node, index)
+    }
+
+    fn discard_effects(&self) {
+        self.effects.borrow_mut().clear();
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::base::id::{NodeId, OpId};
 use crate::base::message::Message;
+use crate::base::panics::catch_if;
 use crate::base::random::Probability;
 use crate::base::time::Time;
 use crate::base::violation::Violation;
@@ -102,7 +103,14 @@ impl SearchWorld {
         self.exploration_script = Some(script);
         self.clock_reads = 0;
         self.step_log.clear();
-        self.dispatch(action)?;
+        let mut is_possible = true;
+        if let Some(panic) = catch_if(self.run.settings.catches_panics, &mut || is_possible = self.dispatch(action).is_some()) {
+            self.options.discard_effects();
+            self.record_panic(&panic);
+        }
+        if !is_possible {
+            return None;
+        }
         // A changed incarnation means that the node crashed during this action.
         for (incarnation, id) in incarnations.into_iter().zip((0..).map(NodeId)) {
             if self.nodes[id.index()].incarnation != incarnation {

@@ -8,7 +8,7 @@ use crate::config::setup::Setup;
 use crate::protocol::actor::Actor;
 
 /// A rule that every message and reply of an honest node must obey. One value watches all nodes of a run, and no actor sees it.
-/// [`ActionCheck::invariant`](super::ActionCheck::invariant) declares it.
+/// `#[check(invariant = Type)]` declares it.
 ///
 /// An exhaustive search judges invariants only in the whole runs of its paths.
 pub trait Invariant<A: Actor>: 'static {

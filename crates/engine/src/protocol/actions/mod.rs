@@ -2,7 +2,7 @@
 //! message too early, or acts without reporting. The checks of this module look at each message and reply as it leaves.
 //!
 //! A protocol describes what its messages mean, as a function of their content, and lists the checks in
-//! [`Actor::ACTION_CHECKS`]. The code that sends the messages takes no part.
+//! [`Actor::RULES`]. The code that sends the messages takes no part.
 //!
 //! | check | the protocol implements | a node fails if it |
 //! |---|---|---|
@@ -25,6 +25,7 @@ use crate::base::id::{NodeId, OpId};
 use crate::base::time::Time;
 use crate::config::setup::Setup;
 use crate::protocol::actor::Actor;
+use crate::protocol::rules::action_checks;
 pub use costs::{Audit, Cost, CostChecks, CostEvent, CostModel};
 pub use invariants::{Input, Invariant, Step};
 pub use leaders::{LeaderActions, LeaderClaim};
@@ -37,7 +38,7 @@ pub const DURABLE_PROMISES: &str = "durable-promises";
 /// The name of the check that [`ActionCheck::leader_actions`] adds.
 pub const LEADER_ACTIONS: &str = "leader-actions";
 
-/// An entry of [`Actor::ACTION_CHECKS`].
+/// A check of messages and replies in [`Actor::RULES`].
 pub struct ActionCheck<A: Actor> {
     name: &'static str,
     summary: &'static str,
@@ -141,7 +142,7 @@ pub struct Checkers<A: Actor> {
 impl<A: Actor> Checkers<A> {
     pub(crate) fn declared() -> Checkers<A> {
         let mut checkers = Checkers { shared: Vec::new(), invariants: Vec::new() };
-        for check in A::ACTION_CHECKS {
+        for check in action_checks::<A>() {
             match check.constructor {
                 Constructor::Checker(new) => checkers.shared.push((check.name, new())),
                 Constructor::Invariant(new) => checkers.invariants.push((check.name, new())),

@@ -13,7 +13,6 @@ pub(crate) use account::{Entry, Kind, Tally, View};
 
 use crate::{AbortReason, CommitActor, RetryOptions, Transaction, TxId};
 use model::Model;
-use quorate::costs::{Cost, CostChecks};
 use quorate::prelude::*;
 
 pub(crate) const fn checks<A: CostRules>() -> CostChecks<A> {

@@ -7,16 +7,14 @@ use crate::TxId;
 use crate::durable::{DurableSteps, Step};
 use quorate_consensus::paxos::durable::DurableBallots;
 use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult};
+use quorate_engine::actions::{DurableState, PromiseResult};
 use quorate_engine::collections::ChunkMap;
-
-pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
 /// An acceptor accepts a later ballot for all participants at once, so one instance stands for all.
 const ALL_VOTES: u64 = 0;
 
 #[derive(Clone, Default)]
-struct OnDisk {
+pub(crate) struct OnDisk {
     steps: DurableSteps,
     ballots: ChunkMap<TxId, DurableBallots>,
 }

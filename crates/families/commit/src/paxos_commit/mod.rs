@@ -36,7 +36,6 @@ use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use crate::no_votes::NoVotes;
 use node::Node;
 use options::Options;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use serde_json::{Value, json};
@@ -44,6 +43,8 @@ use serde_json::{Value, json};
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
+    type OnDisk = actions::OnDisk;
+
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes
     }

@@ -12,11 +12,9 @@ use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, summarize,
 };
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
-use quorate_engine::state::{InitialError, State, StateVariable};
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
@@ -62,7 +60,7 @@ impl Actor for Node {
     type Response = Committed;
     type Monitor = CommitMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = crate::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = crate::costs::checks();
     const STATE: &'static [StateVariable] = crate::state::VARIABLES;
 

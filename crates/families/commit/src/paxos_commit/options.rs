@@ -1,11 +1,9 @@
 //! Options and planted mistakes (deliberate bugs) of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
+use crate::Rule;
 use crate::no_votes::NoVotes;
-use crate::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
+use crate::{CommonOptions, RetryOptions, TxId, WaitPolicy};
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
@@ -59,19 +57,19 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An acceptor reports accepted votes before they are on disk, so a restart can erase them.
-    #[variant("acceptor-forgets", caught_by = AGREEMENT)]
+    #[variant("acceptor-forgets", caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "two nodes have only one acceptor")]
     AckBeforeSync,
     /// A leader that times out waiting for votes aborts without asking the acceptors, as in two-phase commit.
-    #[variant(caught_by = AGREEMENT)]
+    #[variant(caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "two nodes have only one acceptor")]
     LeaderAbortsAlone,
     /// The leader of a later ballot ignores the votes that the acceptors have accepted, and always aborts.
-    #[variant(caught_by = AGREEMENT)]
+    #[variant(caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "two nodes have only one acceptor")]
     PhaseOneIgnored,
     /// An acceptor accepts votes in a ballot lower than its promised ballot.
-    #[variant(caught_by = AGREEMENT)]
+    #[variant(caught_by = Rule::AtomicAgreement)]
     #[exempt(worlds = "needs competing leaders", search = "two nodes have only one acceptor")]
     VoteAfterPromise,
     /// A participant sends its vote to all acceptors, although F + 1 are enough.

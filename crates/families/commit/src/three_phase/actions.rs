@@ -5,12 +5,10 @@ use super::node::Node;
 use super::options::Options;
 use crate::durable::{DurableSteps, Step};
 use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, Reply};
-
-pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+use quorate_engine::actions::{DurableState, PromiseResult, Reply};
 
 #[derive(Clone, Default)]
-struct OnDisk(DurableSteps);
+pub(crate) struct OnDisk(DurableSteps);
 
 impl DurableState<Node> for OnDisk {
     fn add_record(&mut self, record: &Record) {

@@ -13,10 +13,8 @@ use crate::{
     TimerId, TimerQueue, Transaction, TxId, Work, summarize,
 };
 use quorate::candidate_backoff::CandidateBackoff;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
-use quorate_engine::state::{InitialError, State, StateVariable};
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
@@ -70,7 +68,7 @@ impl Actor for Node {
     type Response = Committed;
     type Monitor = CommitMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = crate::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = crate::costs::checks();
     const STATE: &'static [StateVariable] = crate::state::VARIABLES;
 

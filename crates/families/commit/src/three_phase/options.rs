@@ -1,11 +1,9 @@
 //! Options and planted mistakes (deliberate bugs) of three-phase commit.
 
+use crate::Rule;
 use crate::no_votes::NoVotes;
-use crate::{AGREEMENT, CommonOptions, RetryOptions, WaitPolicy};
+use crate::{CommonOptions, RetryOptions, WaitPolicy};
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -64,11 +62,11 @@ pub enum Termination {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A participant decides alone after commit-timeout: it commits if it has precommitted, and aborts otherwise.
-    #[variant("3pc-partition", caught_by = AGREEMENT)]
+    #[variant("3pc-partition", caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "needs a timeout after the six steps of the phases")]
     DecidesAlone,
     /// A participant acknowledges a precommit before the record is on disk, so a restart can erase the precommit.
-    #[variant("precommit-amnesia", caught_by = AGREEMENT)]
+    #[variant("precommit-amnesia", caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "needs a timeout after the six steps of the phases")]
     AckBeforeSync,
     /// The coordinator forces an abort before it announces it, although no participant has precommitted.

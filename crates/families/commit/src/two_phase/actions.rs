@@ -7,12 +7,10 @@ use super::options::{Options, Presumption, Topology};
 use crate::TxId;
 use crate::durable::{DurableSteps, Step};
 use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, Reply, require_durable};
-
-pub(super) const CHECKS: &[ActionCheck<Node>] = &[ActionCheck::durable_promises::<OnDisk>()];
+use quorate_engine::actions::{DurableState, PromiseResult, Reply, require_durable};
 
 #[derive(Clone, Default)]
-struct OnDisk(DurableSteps);
+pub(crate) struct OnDisk(DurableSteps);
 
 impl DurableState<Node> for OnDisk {
     fn add_record(&mut self, record: &Record) {

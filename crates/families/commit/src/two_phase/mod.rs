@@ -39,13 +39,14 @@ use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use crate::no_votes::NoVotes;
 use node::Node;
 use options::{Options, Presumption, Topology};
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::fast::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
+    type OnDisk = actions::OnDisk;
+
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes
     }

@@ -1,12 +1,9 @@
 //! Options and planted mistakes (deliberate bugs) of two-phase commit.
 
-use super::super::report::MONEY_CONSERVED;
+use crate::Rule;
 use crate::no_votes::NoVotes;
-use crate::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
-use quorate::costs::Cost;
-use quorate::job::Job;
+use crate::{Access, CommonOptions, LockPolicy, RetryOptions, TxId};
 use quorate::judge::STRICT_SERIALIZABLE;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -106,15 +103,15 @@ pub enum Heuristic {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The coordinator announces its decision before the record is on disk, so a restart may abort a committed transaction.
-    #[variant("coordinator-forgets", caught_by = AGREEMENT)]
+    #[variant("coordinator-forgets", caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "needs a timeout, or a decision and a recovery")]
     AnnounceBeforeSync,
     /// A participant that voted yes aborts on its own after waiting for commit-timeout.
-    #[variant(caught_by = AGREEMENT)]
+    #[variant(caught_by = Rule::AtomicAgreement)]
     #[exempt(search = "needs a timeout, or a decision and a recovery")]
     UnilateralAbort,
     /// A participant votes yes before the record is on disk, so a restart can erase the vote.
-    #[variant("prepared-amnesia", caught_by = MONEY_CONSERVED.name)]
+    #[variant("prepared-amnesia", caught_by = Rule::MoneyConserved)]
     #[exempt(search = "needs a timeout, or a decision and a recovery")]
     VoteBeforeSync,
     /// A participant releases its locks when it votes, so other transactions can access the keys before the decision.

@@ -6,9 +6,7 @@ use super::options::Settings;
 use super::replica::Replica;
 use super::waits::Awaited;
 use crate::costs::{Exchange, Judge, Model, Need, NodeCosts, Storage, starts_handler};
-use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::prelude::*;
-use quorate_engine::Time;
 
 pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<Model<Node>>(&[
     (

@@ -39,7 +39,6 @@ pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::judge;
 use quorate::machine::Request;
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -58,20 +57,7 @@ impl Declaration for Replica {
     /// Empty, because the option `object` determines which checks `report` runs.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(monitor::AGREEMENT, "all replicas commit the same command and dependencies in an instance"),
-        CheckInfo::new(monitor::VALIDITY, "an instance commits its coordinator's command or a no-op"),
-        CheckInfo::new(monitor::VISIBILITY, "of two committed commands that conflict, at least one depends on the other"),
-        CheckInfo::new(monitor::EXECUTION_ORDER, "all replicas execute conflicting commands in the same order"),
-        judge::LINEARIZABLE,
-        judge::SESSION_GUARANTEES,
-        judge::STRICT_SERIALIZABLE,
-        judge::MUTUAL_EXCLUSION,
-        judge::FENCING_TOKENS,
-        judge::READS_WERE_WRITTEN,
-    ];
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(report::COMMITS), monitor::PROPERTIES), (Cases::Records, &["durable-promises"])];
+    const CHECKS: &'static [CheckInfo] = judge::CONSISTENCY_CHECKS;
     const MARKS: &'static [&'static str] = recovery::MARKS;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];

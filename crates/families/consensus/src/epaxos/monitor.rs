@@ -4,18 +4,31 @@ use super::conflicts::{KeyIndex, key_uses};
 use super::message::{Id, Value};
 use super::options::Settings;
 use super::replica::Replica;
+use super::report::COMMITS;
 use super::state::to_datum;
 use crate::{CheckResult, ensure};
 use quorate::dense_map::DenseMap;
 use quorate::machine::Command;
-use quorate::prelude::{ChunkMap, Monitor, NodeId};
-use quorate_derive::Fact;
+use quorate::prelude::*;
 
-pub(super) const AGREEMENT: &str = "agreement";
-pub(super) const VALIDITY: &str = "validity";
-pub(super) const VISIBILITY: &str = "dependency-visibility";
-pub(super) const EXECUTION_ORDER: &str = "execution-order";
-pub(super) const PROPERTIES: &[&str] = &[AGREEMENT, VALIDITY, VISIBILITY, EXECUTION_ORDER];
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Replica)]
+pub(super) enum Rule {
+    /// All replicas commit the same command and dependencies in an instance.
+    #[check(monitor, cases = Facts(COMMITS))]
+    Agreement,
+    /// An instance commits its coordinator's command or a no-op.
+    #[check(monitor, cases = Facts(COMMITS))]
+    Validity,
+    /// Of two committed commands that conflict, at least one depends on the other.
+    #[check(monitor, cases = Facts(COMMITS))]
+    DependencyVisibility,
+    /// All replicas execute conflicting commands in the same order.
+    #[check(monitor, cases = Facts(COMMITS))]
+    ExecutionOrder,
+    #[check(durable_state = super::durable::OnDisk)]
+    DurablePromises,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub(super) enum Fact {
@@ -63,8 +76,6 @@ pub(super) struct Invariants {
 }
 
 impl Monitor<Replica> for Invariants {
-    const PROPERTIES: &'static [&'static str] = PROPERTIES;
-
     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Fact) -> CheckResult {
         match fact {
             Fact::Proposed { id, command } => _ = self.proposed.insert(*id, command.clone()),
@@ -80,7 +91,7 @@ impl Monitor<Replica> for Invariants {
 impl Invariants {
     fn check_commit(&mut self, node: NodeId, id: Id, value: &Value) -> CheckResult {
         if let Some(first) = self.committed.get(&id) {
-            return ensure(AGREEMENT, first == value, || {
+            return ensure(Rule::Agreement, first == value, || {
                 format!("{node} commits {} in {id}, where {} was committed before", to_datum(value), to_datum(first))
             });
         }
@@ -88,18 +99,18 @@ impl Invariants {
         self.committed.insert(id, value.clone());
         self.index.insert(id, value);
         let proposed = self.proposed.remove(&id);
-        ensure(VALIDITY, value.command.is_none() || value.command == proposed, || {
+        ensure(Rule::Validity, value.command.is_none() || value.command == proposed, || {
             format!("{node} commits {} in {id}, which its coordinator did not propose", to_datum(value))
         })?;
         let Some(rival) = rival else { return Ok(()) };
-        ensure(VISIBILITY, false, || {
+        ensure(Rule::DependencyVisibility, false, || {
             format!("{node} commits {id}, which conflicts with {rival}, but neither depends on the other")
         })
     }
 
     fn check_execution(&mut self, node: NodeId, id: Id) -> CheckResult {
         let Some(value) = self.committed.get(&id) else {
-            return ensure(EXECUTION_ORDER, false, || format!("{node} executes {id}, which is not committed"));
+            return ensure(Rule::ExecutionOrder, false, || format!("{node} executes {id}, which is not committed"));
         };
         let last_writes = self.last_writes.entry(node).or_default();
         let position =
@@ -107,7 +118,7 @@ impl Invariants {
         for key in key_uses(value).map(|key_use| key_use.key) {
             let here = last_writes.get(&key).copied();
             let first = *self.preceding_writes.get_or_insert_default(id).entry(key).or_insert(here);
-            ensure(EXECUTION_ORDER, here == first, || {
+            ensure(Rule::ExecutionOrder, here == first, || {
                 format!("on key {key}, {node} executes {id} {}, but it was first executed {}", position(here), position(first))
             })?;
         }
@@ -128,7 +139,7 @@ mod tests {
     fn an_instance_commits_only_its_own_command_or_a_no_op() {
         let id = Id { origin: NodeId(0), number: 1 };
         let read = |key| Command { operation: OpId(0), request: Request::Read(key) };
-        for (command, expected) in [(None, None), (Some(read(1)), None), (Some(read(2)), Some(VALIDITY))] {
+        for (command, expected) in [(None, None), (Some(read(1)), None), (Some(read(2)), Some(Rule::Validity.name()))] {
             let mut monitor = Invariants { proposed: ChunkMap::from([(id, read(1))]), ..Invariants::default() };
             let result = monitor.check_commit(NodeId(1), id, &Value { command, ..Value::default() });
             assert_eq!(result.err().map(|violation| violation.property), expected);

@@ -1,7 +1,6 @@
 //! Options, planted mistakes and the sizes of quorums. Users see the doc comments of the first two as help texts.
 
-use super::monitor::{AGREEMENT, EXECUTION_ORDER, VISIBILITY};
-use quorate::costs::Cost;
+use super::monitor::Rule;
 use quorate::machine::Object;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -36,16 +35,16 @@ pub(super) struct Settings {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub(crate) enum Mistake {
     /// A replica executes a command as soon as it is committed, without waiting for its dependencies.
-    #[variant(caught_by = EXECUTION_ORDER)]
+    #[variant(caught_by = Rule::ExecutionOrder)]
     #[exempt(search = "needs more than eight steps")]
     ExecuteOnCommit,
     /// A recovery proposes a command that may have taken the fast path, without looking for conflicting commands that miss it.
-    #[variant(caught_by = VISIBILITY)]
+    #[variant(caught_by = Rule::DependencyVisibility)]
     #[exempt(search = "needs three nodes")]
     SkipValidation,
     /// An acceptor keeps one ballot for both promises and acceptances, so a recovery may prefer an outdated value.
     // Sutra, "On the correctness of Egalitarian Paxos", 2019.
-    #[variant(caught_by = AGREEMENT)]
+    #[variant(caught_by = Rule::Agreement)]
     #[exempt(search = "needs three nodes", worlds = "needs three recoveries of one instance")]
     OneBallot,
     /// A replica repeats a request also to the peers that have answered it.

@@ -1,7 +1,6 @@
 //! An EPaxos replica: its log, its clients, and the dispatch of events.
 
 use super::catch_up::CatchUp;
-use super::durable::OnDisk;
 use super::execution::Executor;
 use super::instances::Instances;
 use super::message::{Change, Id, Message, Record, Timer, Value};
@@ -10,13 +9,10 @@ use super::options::{Mistake, Settings};
 use super::report::Measure;
 use super::rounds::{Round, Stage};
 use super::waits::{Awaited, Waits};
-use quorate::costs::CostChecks;
-use quorate::deadlines::TimerQueue;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
-use quorate::prelude::{ActionCheck, Actor, ChunkMap, ChunkSet, Context, NodeId, OpId, StateSummary};
-use quorate_engine::state::{State, StateVariable};
+use quorate::prelude::*;
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Replica>;
@@ -59,7 +55,7 @@ impl Actor for Replica {
     type Response = Response;
     type Monitor = Invariants;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::state::VARIABLES;
 
@@ -304,7 +300,7 @@ impl Replica {
             self.in_flight.remove(&id);
             // A client's retries may fill several instances. These conflict, so all replicas apply the same one.
             if command.request.may_change_state() && !self.machine.has_applied(command.operation) {
-                self.machine.apply(ctx, &command, UPDATE_ORIGIN);
+                self.machine.execute(ctx, &command, UPDATE_ORIGIN);
             }
             if self.unanswered.remove(&command.operation) {
                 let cached = self.machine.cached_response(command.operation).cloned();

@@ -6,12 +6,7 @@ use super::message::{Append, AppendResult, Chunk, ChunkResponse, Message, Record
 use super::options::{Membership, Options, ReadMode};
 use super::server::Raft;
 use quorate::machine::Request;
-use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
-use quorate_engine::collections::ChunkMap;
-
-pub(super) const CHECKS: &[ActionCheck<Raft>] =
-    &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
+use quorate::prelude::*;
 
 /// The persistent state of one server, as far as its messages rely on it.
 #[derive(Clone, Default, Debug)]
@@ -103,7 +98,7 @@ pub fn claim_of(message: &Message) -> Option<LeaderClaim> {
     }
 }
 
-struct Claims;
+pub(super) struct Claims;
 
 impl LeaderActions<Raft> for Claims {
     #[inline]

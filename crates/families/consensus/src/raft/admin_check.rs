@@ -4,18 +4,9 @@
 use super::config::Configuration;
 use super::monitor::Fact;
 use super::server::Raft;
-use quorate::check_info::CheckInfo;
-use quorate::job::Report;
-use quorate::judge::{Finding, IntoFinding};
 use quorate::machine::{Request, Response};
-use quorate::run_view::RunView;
-use quorate_engine::collections::ChunkMap;
+use quorate::prelude::*;
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{NodeId, Time};
-
-/// "Orders" in the check's name are admin commands.
-pub(super) const ADMIN_COMMANDS_EFFECTIVE: CheckInfo =
-    CheckInfo::new("orders-done", "every confirmed membership change or leadership transfer really took effect");
 
 /// The committed configurations and the elected leaders, each with the time at which it took effect.
 struct Timeline<'a> {

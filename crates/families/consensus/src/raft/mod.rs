@@ -50,19 +50,10 @@ use crate::log_tail::SNAPSHOT_TAIL;
 use crate::tuning::{self, NETWORK_AND_DISKS};
 use options::Options;
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate::check_info::CheckInfo;
-use quorate::history::HistoryAdapter;
-use quorate::job::{ClientOperation, Report};
 use quorate::judge::{self, history_adapter};
-use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
-use quorate::metric_info::MetricInfo;
-use quorate::options::OptionRules;
 use quorate::options::conditions::is_on;
-use quorate::prelude::Tuning;
-use quorate::registry::Protocol;
-use quorate::run_view::RunView;
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 use quorate_harness::objects::KeyValue;
 use server::Raft;
 
@@ -96,42 +87,7 @@ impl Declaration for RaftDeclaration {
     const CONVERGES: bool = true;
     /// Empty, because the option `object` determines which consistency checks apply. [`report`] runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
-    const CHECKS: &'static [CheckInfo] = &[
-        monitor::ELECTION_SAFETY,
-        monitor::TERM_AND_VOTE,
-        monitor::LEADER_APPEND_ONLY,
-        monitor::LOG_MATCHING,
-        monitor::LEADER_COMPLETENESS,
-        monitor::STATE_MACHINE_SAFETY,
-        monitor::COMMITTED_KEPT,
-        monitor::MAJORITY_ON_DISK,
-        monitor::MAJORITIES_OVERLAP,
-        admin_check::ADMIN_COMMANDS_EFFECTIVE,
-        // Checks of the client history.
-        judge::LINEARIZABLE,
-        judge::SESSION_GUARANTEES,
-        judge::STRICT_SERIALIZABLE,
-        judge::MUTUAL_EXCLUSION,
-        judge::FENCING_TOKENS,
-        judge::READS_WERE_WRITTEN,
-    ];
-    const CASES: &'static [CasesOfChecks] = &[
-        (
-            Cases::Facts(&["elected"]),
-            &[
-                "election-safety",
-                "leader-append-only",
-                "leader-completeness",
-                "majority-on-disk",
-                "leader-actions",
-                "log-matching",
-                "state-machine-safety",
-                "committed-kept",
-            ],
-        ),
-        (Cases::Facts(&["candidate", "voted"]), &["promises"]),
-        (Cases::Facts(&["reconfigured"]), &["majorities-overlap"]),
-    ];
+    const CHECKS: &'static [CheckInfo] = judge::CONSISTENCY_CHECKS;
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[

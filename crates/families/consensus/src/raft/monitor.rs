@@ -9,10 +9,7 @@ use super::options::Options;
 use super::server::Raft;
 use super::snapshot_check::{Committed, SnapshotCheck};
 use crate::{CheckResult, ensure};
-use quorate::check_info::CheckInfo;
-use quorate_derive::Fact;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId, PropertyViolation};
+use quorate::prelude::*;
 
 /// Events that a server reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
@@ -85,33 +82,46 @@ pub enum Fact {
     TimeoutNowSent(NodeId),
 }
 
-// The properties of figure 3 (§5.2 to §5.4.3).
-pub const ELECTION_SAFETY: CheckInfo = CheckInfo::new("election-safety", "each term has at most one leader");
-pub const LEADER_APPEND_ONLY: CheckInfo = CheckInfo::new("leader-append-only", "a leader never removes entries from its log");
-pub const LOG_MATCHING: CheckInfo =
-    CheckInfo::new("log-matching", "two entries with the same index and term are equal, and so are all entries before them");
-pub const LEADER_COMPLETENESS: CheckInfo =
-    CheckInfo::new("leader-completeness", "every elected leader has all entries that were committed in earlier terms");
-pub const STATE_MACHINE_SAFETY: CheckInfo = CheckInfo::new(
-    "state-machine-safety",
-    "all servers apply the same entry at each index with the same result, and every snapshot matches the state at its index",
-);
-
-// The requirements on persistent state (figure 2). The check named "promises" covers a server's term and vote.
-pub const TERM_AND_VOTE: CheckInfo =
-    CheckInfo::new("promises", "a server votes at most once per term, and its term never decreases, not even after a restart");
-pub const COMMITTED_KEPT: CheckInfo =
-    CheckInfo::new("committed-kept", "no server drops a committed entry or rolls back an entry that it has applied");
-pub const MAJORITY_ON_DISK: CheckInfo = CheckInfo::new(
-    "majority-on-disk",
-    "when a leader is elected or commits an entry, a majority has the votes or the entry on disk",
-);
-
-// The requirement on membership changes (Ongaro's thesis, chapter 4).
-pub const MAJORITIES_OVERLAP: CheckInfo = CheckInfo::new(
-    "majorities-overlap",
-    "when a leader changes the membership, old and new majorities intersect, and no learner is also a voter",
-);
+/// The properties of figure 3 (§5.2 to §5.4.3), and the requirements on persistent state (figure 2) and on membership changes
+/// (Ongaro's thesis, chapter 4).
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Raft)]
+pub enum Rule {
+    /// Each term has at most one leader.
+    #[check(monitor, facts = [Fact::Elected])]
+    ElectionSafety,
+    /// A server votes at most once per term, and its term never decreases, not even after a restart.
+    #[check("promises", monitor, facts = [Fact::Candidate, Fact::Voted])]
+    TermAndVote,
+    /// A leader never removes entries from its log.
+    #[check(monitor, facts = [Fact::Elected])]
+    LeaderAppendOnly,
+    /// Two entries with the same index and term are equal, and so are all entries before them.
+    #[check(monitor, facts = [Fact::Elected])]
+    LogMatching,
+    /// Every elected leader has all entries that were committed in earlier terms.
+    #[check(monitor, facts = [Fact::Elected])]
+    LeaderCompleteness,
+    /// All servers apply the same entry at each index with the same result, and every snapshot matches the state at its index.
+    #[check(monitor, facts = [Fact::Elected])]
+    StateMachineSafety,
+    /// No server drops a committed entry or rolls back an entry that it has applied.
+    #[check(monitor, facts = [Fact::Elected])]
+    CommittedKept,
+    /// When a leader is elected or commits an entry, a majority has the votes or the entry on disk.
+    #[check(monitor, facts = [Fact::Elected])]
+    MajorityOnDisk,
+    /// When a leader changes the membership, old and new majorities intersect, and no learner is also a voter.
+    #[check(monitor, facts = [Fact::Reconfigured])]
+    MajoritiesOverlap,
+    /// Every confirmed membership change or leadership transfer really took effect.
+    #[check("orders-done", report)]
+    AdminCommandsEffective,
+    #[check(durable_state = super::actions::OnDisk)]
+    DurablePromises,
+    #[check(leader_actions = super::actions::Claims, facts = [Fact::Elected])]
+    LeaderActions,
+}
 
 /// Tracks the state of all servers, in order to check the properties above after each fact.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -161,18 +171,6 @@ struct ServerState {
 }
 
 impl Monitor<Raft> for Invariants {
-    const PROPERTIES: &'static [&'static str] = &[
-        ELECTION_SAFETY.name,
-        TERM_AND_VOTE.name,
-        LEADER_APPEND_ONLY.name,
-        LOG_MATCHING.name,
-        LEADER_COMPLETENESS.name,
-        STATE_MACHINE_SAFETY.name,
-        COMMITTED_KEPT.name,
-        MAJORITY_ON_DISK.name,
-        MAJORITIES_OVERLAP.name,
-    ];
-
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> CheckResult {
         if matches!(fact, Fact::Started { .. }) {
             self.initial_members.clone_from(&options.initial_members);
@@ -216,14 +214,14 @@ impl Invariants {
             }
             Fact::Snapshot { last, digest } => {
                 let last_applied = self.server(node).last_applied;
-                ensure(STATE_MACHINE_SAFETY.name, last == last_applied, || {
+                ensure(Rule::StateMachineSafety, last == last_applied, || {
                     format!("{node} has applied entry {last_applied}, but takes a snapshot up to entry {last}")
                 })?;
                 self.check_state_digest(node, last, digest)?;
             }
             Fact::Installed { last, digest, keeps_suffix } => self.check_installed(node, last, digest, keeps_suffix)?,
         }
-        ensure(STATE_MACHINE_SAFETY.name, self.snapshot_flaw.is_none(), || self.snapshot_flaw.take().unwrap_or_default())
+        ensure(Rule::StateMachineSafety, self.snapshot_flaw.is_none(), || self.snapshot_flaw.take().unwrap_or_default())
     }
 
     #[inline]
@@ -266,7 +264,7 @@ impl Invariants {
         let server = self.server(node);
         let previous = std::mem::replace(&mut server.configuration, next.clone());
         let is_safe = server.leading_term.is_none() || (previous.overlaps(next) && next.learners.is_disjoint(&next.voters));
-        ensure(MAJORITIES_OVERLAP.name, is_safe, || format!("leader {node} changes the membership from {previous:?} to {next:?}"))
+        ensure(Rule::MajoritiesOverlap, is_safe, || format!("leader {node} changes the membership from {previous:?} to {next:?}"))
     }
 
     /// Checks that a restarted server's term is at least the last term in which it voted.
@@ -280,7 +278,7 @@ impl Invariants {
         server.last_applied = last_included;
         server.log.split_off(last_included + 1);
         let last_voted_term = server.last_voted_term;
-        ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
+        ensure(Rule::TermAndVote, term >= last_voted_term, || {
             format!("{node} restarts in term {term}, although it voted or led in term {last_voted_term}")
         })
     }
@@ -290,7 +288,7 @@ impl Invariants {
     fn check_elected(&mut self, node: NodeId, term: Term) -> CheckResult {
         if let Some(other_leader) = self.leaders.insert(term, node) {
             let evidence = format!("{node} is elected in term {term}, but {other_leader} already won that term");
-            return Err(PropertyViolation { property: ELECTION_SAFETY.name, evidence });
+            return Err(Rule::ElectionSafety.violated(evidence));
         }
         // Ignore entries committed in this or later terms: delayed votes can elect a leader whose term is already obsolete.
         let last_committed = self.applied_entries.iter().rev().find(|(_, entry)| entry.commit_term < term);
@@ -299,7 +297,7 @@ impl Invariants {
         server.leading_term = Some(term);
         if let Some((index, committed_term)) = required_entry.filter(|(index, _)| *index > server.base.index) {
             let stored_term = server.log.get(index).copied();
-            ensure(LEADER_COMPLETENESS.name, stored_term == Some(committed_term), || {
+            ensure(Rule::LeaderCompleteness, stored_term == Some(committed_term), || {
                 let actual_entry = match stored_term {
                     Some(stored_term) => format!("its entry {index} has term {stored_term}"),
                     None => format!("has no entry {index}"),
@@ -310,7 +308,7 @@ impl Invariants {
             })?;
         }
         let has_votes = self.servers[node.index()].configuration.is_quorum(|voter| self.disks.has_vote(voter, term, node));
-        ensure(MAJORITY_ON_DISK.name, has_votes, || {
+        ensure(Rule::MajorityOnDisk, has_votes, || {
             format!("{node} is elected in term {term}, but its votes are not on a majority of disks")
         })
     }
@@ -320,14 +318,14 @@ impl Invariants {
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
         let last_voted_term = server.last_voted_term;
-        ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
+        ensure(Rule::TermAndVote, term >= last_voted_term, || {
             format!("{node} votes in term {term}, although it already voted in term {last_voted_term}")
         })?;
         if term > server.last_voted_term {
             (server.last_voted_term, server.voted_for) = (term, None);
         }
         let first_candidate = server.voted_for.replace(candidate).unwrap_or(candidate);
-        ensure(TERM_AND_VOTE.name, candidate == first_candidate, || {
+        ensure(Rule::TermAndVote, candidate == first_candidate, || {
             format!("{node} votes for {candidate} in term {term}, although it already voted for {first_candidate}")
         })
     }
@@ -337,7 +335,7 @@ impl Invariants {
         let content = (digest, previous_term);
         self.server(node).log.insert(index, term);
         let first_content = *self.entries.entry(term).or_default().get_or_insert(index, content);
-        ensure(LOG_MATCHING.name, content == first_content, || {
+        ensure(Rule::LogMatching, content == first_content, || {
             let difference = if first_content.0 == content.0 { "a different predecessor" } else { "different content" };
             format!("entry {index} of term {term} has {difference} on {node} than on the first server that stored it")
         })
@@ -350,7 +348,7 @@ impl Invariants {
         let removed = server.log.split_off(from);
         if let Some(term) = server.leading_term {
             let evidence = format!("{node}, the leader of term {term}, truncates its log at entry {from}");
-            return Err(PropertyViolation { property: LEADER_APPEND_ONLY.name, evidence });
+            return Err(Rule::LeaderAppendOnly.violated(evidence));
         }
         self.check_removed_entries(node, &removed, current_term)
     }
@@ -366,7 +364,7 @@ impl Invariants {
             committed.is_some_and(|entry| entry.term == term && (entry.commit_term <= commit_term_max || index <= last_applied))
         };
         removed.iter().try_for_each(|(index, term)| {
-            ensure(COMMITTED_KEPT.name, !is_committed(index, *term), || {
+            ensure(Rule::CommittedKept, !is_committed(index, *term), || {
                 format!("{node} removes entry {index} of term {term}, which was committed")
             })
         })
@@ -380,7 +378,7 @@ impl Invariants {
         let (log, removed) = if keeps_suffix { (later_entries, ByIndex::default()) } else { (ByIndex::default(), later_entries) };
         (server.log, server.base) = (log, last);
         let last_applied = std::mem::replace(&mut server.last_applied, last.index);
-        ensure(COMMITTED_KEPT.name, last.index >= last_applied, || {
+        ensure(Rule::CommittedKept, last.index >= last_applied, || {
             format!("{node} has applied entry {last_applied}, but rolls back to a snapshot that ends at entry {}", last.index)
         })?;
         self.check_removed_entries(node, &removed, Term::MAX)?;
@@ -390,7 +388,7 @@ impl Invariants {
     /// Checks that entries are applied in order, are stored by a majority, and are the same on all servers.
     fn check_applied(&mut self, node: NodeId, index: Index, entry: AppliedEntry) -> CheckResult {
         let previously_applied = std::mem::replace(&mut self.server(node).last_applied, index);
-        ensure(STATE_MACHINE_SAFETY.name, index == previously_applied + 1, || {
+        ensure(Rule::StateMachineSafety, index == previously_applied + 1, || {
             format!("{node} applies entry {index} after entry {previously_applied}")
         })?;
         let is_first = self.applied_entries.get(index).is_none();
@@ -398,10 +396,10 @@ impl Invariants {
         // The first server to apply an entry is the leader, and has just committed the entry, so a majority must have it on disk.
         let configuration = &self.servers[node.index()].configuration;
         let is_on_majority = !is_first || configuration.is_quorum(|voter| self.disks.has_entry(voter, index, term));
-        ensure(MAJORITY_ON_DISK.name, is_on_majority, || {
+        ensure(Rule::MajorityOnDisk, is_on_majority, || {
             format!("{node} applies entry {index} of term {term}, but no majority has it on disk")
         })?;
-        ensure(STATE_MACHINE_SAFETY.name, term == first_term, || {
+        ensure(Rule::StateMachineSafety, term == first_term, || {
             format!(
                 "{node} applies entry {index} of term {term}, but an entry of term {first_term} was already applied at that index"
             )
@@ -412,7 +410,7 @@ impl Invariants {
     /// Checks that all servers reach the same state after applying entry `last`.
     fn check_state_digest(&mut self, node: NodeId, last: Index, digest: u64) -> CheckResult {
         let is_same = self.applied_entries.get(last).is_none_or(|first| first.digest == digest);
-        ensure(STATE_MACHINE_SAFETY.name, is_same, || {
+        ensure(Rule::StateMachineSafety, is_same, || {
             format!("after entry {last}, the state of {node} differs from that of the first server to apply that entry")
         })
     }
@@ -442,7 +440,7 @@ mod tests {
 
     /// Asserts which property, if any, is violated when server 0 of three reports `fact`. Server 0 has four entries: three
     /// are durable, and two are applied. Server 1 has two durable entries, and server 2 has none.
-    fn assert_violation(fact: &Fact, expected: Option<CheckInfo>) {
+    fn assert_violation(fact: &Fact, expected: Option<Rule>) {
         let mut monitor = Invariants::default();
         let members = Configuration::new((0..3).map(NodeId), []);
         for node in [0, 1, 2].map(NodeId) {
@@ -463,24 +461,24 @@ mod tests {
         }
         let violation = monitor.check_fact(NodeId(0), fact).err();
         let property = violation.as_ref().map(|violation| violation.property);
-        assert_eq!(property, expected.map(|property| property.name), "{fact:?}: {violation:?}");
+        assert_eq!(property, expected.map(Rule::name), "{fact:?}: {violation:?}");
     }
 
     #[test]
     fn committed_entries_are_kept_by_a_majority() {
-        assert_violation(&applied(3), Some(MAJORITY_ON_DISK));
-        assert_violation(&applied(4), Some(STATE_MACHINE_SAFETY));
+        assert_violation(&applied(3), Some(Rule::MajorityOnDisk));
+        assert_violation(&applied(4), Some(Rule::StateMachineSafety));
         assert_violation(&Fact::Elected(TERM), None);
-        assert_violation(&Fact::Elected(TERM + 1), Some(MAJORITY_ON_DISK));
+        assert_violation(&Fact::Elected(TERM + 1), Some(Rule::MajorityOnDisk));
         for keeps_suffix in [true, false] {
             assert_violation(&installed(3, keeps_suffix), None);
-            assert_violation(&installed(1, keeps_suffix), Some(COMMITTED_KEPT));
+            assert_violation(&installed(1, keeps_suffix), Some(Rule::CommittedKept));
         }
         assert_violation(&Fact::Snapshot { last: 2, digest: DIGEST }, None);
-        assert_violation(&Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY));
-        assert_violation(&applied(2), Some(STATE_MACHINE_SAFETY));
+        assert_violation(&Fact::Snapshot { last: 3, digest: DIGEST }, Some(Rule::StateMachineSafety));
+        assert_violation(&applied(2), Some(Rule::StateMachineSafety));
         assert_violation(&Fact::Truncated { from: 3, term: TERM }, None);
-        assert_violation(&Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT));
+        assert_violation(&Fact::Truncated { from: 2, term: TERM }, Some(Rule::CommittedKept));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! "thesis" is Ongaro's. Users see the doc comments on fields and variants as help texts.
 
 use super::config::Configuration;
-use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
+use super::monitor::Rule;
 use crate::election_timer::ElectionTimeouts;
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::reads::lease_duration_ns;
@@ -143,30 +143,30 @@ pub enum Membership {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An entry of an earlier term counts as committed once a majority stores it (figure 8 of the paper).
-    #[variant(caught_by = LEADER_COMPLETENESS.name)]
+    #[variant(caught_by = Rule::LeaderCompleteness)]
     #[exempt(worlds = "needs frequent changes of leader", search = "needs more than an election and one entry")]
     CommitEarlierTerm,
     /// A server does not persist its vote, so it may vote again in the same term after a restart.
-    #[variant(caught_by = ELECTION_SAFETY.name)]
+    #[variant(caught_by = Rule::ElectionSafety)]
     #[exempt(worlds = "needs frequent changes of leader", search = "needs more than an election and one entry")]
     VoteAmnesia,
     /// A server acknowledges an entry before writing the entry to disk.
-    #[variant(caught_by = LEADER_COMPLETENESS.name)]
+    #[variant(caught_by = Rule::LeaderCompleteness)]
     AckBeforeSync,
     /// A follower truncates its log after every append, not only at conflicts.
-    #[variant(caught_by = LEADER_COMPLETENESS.name)]
+    #[variant(caught_by = Rule::LeaderCompleteness)]
     #[exempt(search = "needs more than an election and one entry")]
     TruncateAlways,
     /// A follower adopts the leader's commit index beyond the entries that are known to match the leader's log.
-    #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
+    #[variant(caught_by = Rule::StateMachineSafety)]
     #[exempt(search = "needs more than an election and one entry")]
     CommitPastMatch,
     /// A server compares logs only by length when it votes, and ignores the terms of their entries.
-    #[variant(caught_by = LEADER_COMPLETENESS.name)]
+    #[variant(caught_by = Rule::LeaderCompleteness)]
     #[exempt(search = "needs more than an election and one entry")]
     VoteByLength,
     /// A leader treats any append response as an acknowledgement of all entries sent so far.
-    #[variant(caught_by = LEADER_COMPLETENESS.name)]
+    #[variant(caught_by = Rule::LeaderCompleteness)]
     #[exempt(search = "needs more than an election and one entry")]
     MatchFromNext,
     /// A leader answers reads from its own state without checking that it still leads.
@@ -182,19 +182,19 @@ pub enum Mistake {
     #[exempt(search = "needs more than an election and one entry")]
     ReadBeforeOwnTerm,
     /// A deposed leader appends the commands in its queue under the new term.
-    #[variant("relabel-queue", caught_by = LOG_MATCHING.name)]
+    #[variant("relabel-queue", caught_by = Rule::LogMatching)]
     #[exempt(worlds = "needs frequent changes of leader", search = "needs more than an election and one entry")]
     AppendAfterStepDown,
     /// A new leader changes the membership before it has committed an entry of its own term.
-    #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
+    #[variant(caught_by = Rule::StateMachineSafety)]
     #[exempt(worlds = "needs membership changes", search = "needs more than an election and one entry")]
     ChangeBeforeOwnTerm,
     /// A server applies a new configuration only when its entry is committed, not when the entry is appended.
-    #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
+    #[variant(caught_by = Rule::StateMachineSafety)]
     #[exempt(worlds = "needs membership changes", search = "needs more than an election and one entry")]
     ConfigOnCommit,
     /// A server that lost its disk rejoins under its old identity.
-    #[variant("wiped-returns", caught_by = TERM_AND_VOTE.name)]
+    #[variant("wiped-returns", caught_by = Rule::TermAndVote)]
     #[exempt(worlds = "no disk is lost", search = "needs more than an election and one entry")]
     RejoinAfterDiskLoss,
     /// A lease starts when the leader sees the responses of a majority, instead of when the heartbeats were sent.

@@ -406,7 +406,7 @@ impl Raft {
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if !self.machine.has_applied(command.operation) {
             // The log applies each operation once, whichever leader appended it, so every update can have the origin node 0.
-            self.machine.apply(ctx, command, NodeId(0));
+            self.machine.execute(ctx, command, NodeId(0));
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.unapplied_operations.remove(&command.operation);

@@ -3,6 +3,7 @@
 use super::admin_check;
 use super::leader::SendState;
 use super::monitor::Fact;
+use super::monitor::Rule;
 use super::server::{Raft, Role};
 use quorate::endings::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::job::Report;
@@ -34,7 +35,7 @@ struct Election {
 pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let object = run.options.object;
     report.judge_all(judge::consistency_findings(object, run, report));
-    report.judge(admin_check::ADMIN_COMMANDS_EFFECTIVE, admin_check::check(run, report));
+    report.judge(Rule::AdminCommandsEffective, admin_check::check(run, report));
     if let Some(server) = uninformed_removed_server(run) {
         let reason = format!("{server} was removed and has not learned of it, but the members agree");
         report.revise(CONVERGES, |finding| judge::unless_held(finding, Some(&reason)));

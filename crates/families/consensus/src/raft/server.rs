@@ -13,14 +13,10 @@ use super::transfer::UnconfirmedTransfer;
 use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
-use quorate_engine::ActionCheck;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::disk::Retention;
-use quorate_engine::state::{InitialError, State, StateVariable};
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
+use quorate::prelude::*;
+use quorate_engine::SharedContent;
 use std::collections::{BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Raft>;
@@ -113,7 +109,7 @@ impl Actor for Raft {
     type Response = Response;
     type Monitor = super::monitor::Invariants;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::state::VARIABLES;
 

@@ -3,7 +3,7 @@
 use super::config::Server;
 use super::log::{Entry, Payload, Term};
 use super::message::Record;
-use super::monitor::{COMMITTED_KEPT, ELECTION_SAFETY, LEADER_APPEND_ONLY, LOG_MATCHING, STATE_MACHINE_SAFETY};
+use super::monitor::Rule;
 use super::options::Options;
 use super::server::Raft;
 use quorate_engine::collections::ChunkMap;
@@ -20,8 +20,13 @@ pub(super) const VARIABLES: &[StateVariable] = &[
     StateVariable::new("data", "The state machine, by key."),
 ];
 
-pub(super) const CHECKS_WITHOUT_PAST: [&str; 5] =
-    [ELECTION_SAFETY.name, LEADER_APPEND_ONLY.name, LOG_MATCHING.name, STATE_MACHINE_SAFETY.name, COMMITTED_KEPT.name];
+pub(super) const CHECKS_WITHOUT_PAST: [&str; 5] = [
+    Rule::ElectionSafety.name(),
+    Rule::LeaderAppendOnly.name(),
+    Rule::LogMatching.name(),
+    Rule::StateMachineSafety.name(),
+    Rule::CommittedKept.name(),
+];
 
 pub(super) fn declare(server: &Raft) -> State {
     let compacted = (0..server.log.base().index).map(|_| Datum::Opaque);

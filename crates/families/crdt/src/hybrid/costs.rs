@@ -7,10 +7,9 @@ use super::node::HybridReplica;
 use super::options::ReadMode;
 use super::tally::Tallies;
 use quorate::costs::no_longer;
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, Repeats, Step};
+use quorate::costs::{Budget, Repeats};
 use quorate::prelude::*;
 use quorate_consensus::raft;
-use quorate_engine::{Nanos, Time};
 use quorate_epidemic::costs::{Allowance, RepeatAudit, require};
 
 pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[

@@ -27,22 +27,12 @@ mod report;
 pub mod tally;
 
 use message::{Request, Response};
-use monitor::{COUNTED_ONCE, INCREMENTS_KEPT};
 use node::HybridReplica;
-use quorate::check_info::CheckInfo;
-use quorate::job::{ClientOperation, Report};
-use quorate::judge::{Cases, CasesOfChecks, LINEARIZABLE};
-use quorate::metric_info::MetricInfo;
 use quorate::objects::unsupported_message;
-use quorate::registry::Protocol;
-use quorate::run_view::RunView;
-use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
-use quorate_harness::declaration::Declaration;
-use quorate_harness::objects::Object;
+use quorate::prelude::*;
+use quorate_check::history::Value;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<HybridCounter>();
-
-const FINAL_VALUE_CHECK: &str = "hybrid-value";
 
 struct HybridCounter;
 
@@ -55,22 +45,7 @@ impl Declaration for HybridCounter {
     const SUMMARY: &'static str = "a counter with fast local increments, whose global value is periodically agreed by consensus";
     // The convergence check compares only the committed tallies. Uncommitted local increments may differ between replicas.
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(
-            INCREMENTS_KEPT,
-            "a replica's local total never falls below the sum of the increments that it has acknowledged",
-        ),
-        CheckInfo::new(COUNTED_ONCE, "a committed total never exceeds the sum of the increments that its replica received"),
-        CheckInfo::new(
-            FINAL_VALUE_CHECK,
-            "the final value is the sum of all acknowledged increments and possibly some unanswered ones",
-        ),
-        LINEARIZABLE,
-    ];
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["counted"]), &["increments-kept", "counted-once", "hybrid-value"]),
-        (Cases::Facts(&["elected"]), &["leader-actions"]),
-    ];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["elected"]), &["leader-actions"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/hybrid.toml",

@@ -6,8 +6,7 @@ use super::node::HybridReplica;
 use super::options::Options;
 use super::tally::Tallies;
 use crate::types::dot::Origin;
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, PropertyViolation};
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -45,10 +44,21 @@ pub enum Fact {
     Deposed,
 }
 
-/// The property that a replica's tally never falls below the sum of the increments that it has reported.
-pub const INCREMENTS_KEPT: &str = "increments-kept";
-/// The property that a committed tally never exceeds the sum of its origin's increments.
-pub const COUNTED_ONCE: &str = "counted-once";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = HybridReplica)]
+pub enum Rule {
+    /// A replica's local total never falls below the sum of the increments that it has acknowledged.
+    #[check(monitor, facts = [Fact::Incremented])]
+    IncrementsKept,
+    /// A committed total never exceeds the sum of the increments that its replica received.
+    #[check(monitor, facts = [Fact::Incremented])]
+    CountedOnce,
+    /// The final value is the sum of all acknowledged increments and possibly some unanswered ones.
+    #[check(report, facts = [Fact::Incremented])]
+    HybridValue,
+    #[check(report, shared = quorate::judge::LINEARIZABLE)]
+    Linearizable,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct TallyMonitor {
@@ -65,13 +75,11 @@ impl TallyMonitor {
         }
         let loss = reported_tally - tally;
         let evidence = format!("{origin} had counted {reported_tally}, but its total is {tally} {when}, a loss of {loss}");
-        Err(PropertyViolation { property: INCREMENTS_KEPT, evidence })
+        Err(Rule::IncrementsKept.violated(evidence))
     }
 }
 
 impl Monitor<HybridReplica> for TallyMonitor {
-    const PROPERTIES: &'static [&'static str] = &[INCREMENTS_KEPT, COUNTED_ONCE];
-
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
             Fact::Incremented(origin, amount) => {
@@ -91,7 +99,7 @@ impl Monitor<HybridReplica> for TallyMonitor {
                     let reported_tally = self.reported_tallies.get_or_zero(origin);
                     let evidence =
                         format!("{node} sees a committed total of {tally} for {origin}, which has counted only {reported_tally}");
-                    return Err(PropertyViolation { property: COUNTED_ONCE, evidence });
+                    return Err(Rule::CountedOnce.violated(evidence));
                 }
             }
             Fact::Proposed(_) | Fact::Elected(_) | Fact::Deposed => {}

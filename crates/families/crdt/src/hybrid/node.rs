@@ -7,18 +7,12 @@ use super::monitor::{Fact, TallyMonitor};
 use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
-use quorate::retransmission::{ResendTimer, Resends};
+use quorate::prelude::*;
+use quorate::retransmission::ResendTimer;
 use quorate::serial::Serial;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
-use quorate_engine::ActionCheck;
-use quorate_engine::actor::UpdateGuarantee;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::disk::Retention;
-use quorate_engine::state::{State, StateVariable};
-use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
 
@@ -301,6 +295,7 @@ impl Actor for HybridReplica {
     type Monitor = TallyMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(HybridReplica);
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = &[
         StateVariable::new("counted", "The node's own increments."),

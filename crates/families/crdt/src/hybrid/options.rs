@@ -1,6 +1,6 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
-use super::monitor::INCREMENTS_KEPT;
+use super::monitor::Rule;
 use quorate::costs::Cost;
 use quorate::job::Job;
 use quorate::options::{Field, OptionError};
@@ -38,7 +38,7 @@ pub enum ReadMode {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Each commit resets the local counter to zero, which loses the increments that arrived during the proposal.
-    #[variant(caught_by = INCREMENTS_KEPT)]
+    #[variant(caught_by = Rule::IncrementsKept)]
     #[exempt(search = "shows only at the end of a run")]
     ResetLoses,
     /// Each read and proposal restarts the running retry timer, so frequent linearizable reads put off all repeats.

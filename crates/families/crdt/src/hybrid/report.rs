@@ -1,12 +1,13 @@
 //! Builds the report of a hybrid counter run: checks the final value, computes the metrics, and measures the speedup of the fast
 //! (local) path over the slow (consensus) path. A *tally* is one replica's running total of increments.
 
+use super::HybridCounter;
 use super::message::Request;
 use super::monitor::Fact;
+use super::monitor::Rule;
 use super::node::HybridReplica;
 use super::options::ReadMode;
 use super::tally::Tallies;
-use super::{FINAL_VALUE_CHECK, HybridCounter};
 use quorate::history::{self, HistoryAdapter};
 use quorate::job::Report;
 use quorate::judge::measuring::unless_measuring;
@@ -41,7 +42,7 @@ struct Commit {
 pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let increments = collect_increments(run, report);
     let final_total = eventual_total(run);
-    report.judge(FINAL_VALUE_CHECK, check_final_value(run, &increments, final_total));
+    report.judge(Rule::HybridValue, check_final_value(run, &increments, final_total));
     let linearizable = match run.options.read_mode {
         ReadMode::Linearizable => unless_measuring(run.job, || {
             judge_linearizable(&history::history(&HistoryAdapter::of::<HybridCounter>(), run, &report.outcome.operations))
@@ -77,7 +78,7 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
                 "latency_mean_ms": fast_latency_mean.map(to_milliseconds),
                 "latency_p99_ms": percentile(&fast_latencies, 99).map(|nanos| to_milliseconds(nanos as f64)),
                 "coordination": fast_path_outcomes(run, report).any(needed_others), // true if any waited for a peer
-                "consistency": (!is_refuted(report, &[CONVERGES.name, FINAL_VALUE_CHECK])).then_some("eventual"),
+                "consistency": (!is_refuted(report, &[CONVERGES.name, Rule::HybridValue.name()])).then_some("eventual"),
             },
             "slow_path": {
                 "sync_interval_sec": seconds(run.options.sync_interval),

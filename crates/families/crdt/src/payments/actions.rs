@@ -3,17 +3,12 @@
 use super::message::{Charge, Message};
 use super::node::{LEDGER_NODE, PaymentNode};
 use super::options::Options;
-use quorate::invariants::Reply;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
-use quorate_engine::collections::ChunkSet;
-use quorate_engine::{NodeId, OpId};
+use quorate::prelude::*;
 use quorate_patterns::sums::Response;
-
-pub(super) const CHECKS: &[ActionCheck<PaymentNode>] = &[ActionCheck::durable_promises::<OnDisk>()];
 
 /// The payments whose charges are durable.
 #[derive(Clone, Default)]
-struct OnDisk(ChunkSet<OpId>);
+pub(super) struct OnDisk(ChunkSet<OpId>);
 
 impl OnDisk {
     fn check_response(&self, from: NodeId, payment: OpId, response: &Response<()>) -> PromiseResult {

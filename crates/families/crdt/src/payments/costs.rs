@@ -3,7 +3,7 @@
 use super::message::Message;
 use super::node::{LEDGER_NODE, PaymentNode};
 use quorate::costs::no_longer;
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step};
+use quorate::costs::{Budget, ForcedWrites, Repeats};
 use quorate::prelude::*;
 use quorate_epidemic::costs::{Allowance, RepeatAudit, require};
 use quorate_patterns::sums::Request;

@@ -16,26 +16,15 @@ pub mod node;
 pub mod options;
 mod report;
 
-use monitor::CHARGED_ONCE;
+use monitor::Rule;
 use node::PaymentNode;
 use options::Options;
-use quorate::check_info::CheckInfo;
-use quorate::job::{ClientOperation, Report};
-use quorate::judge::{Cases, CasesOfChecks};
-use quorate::metric_info::MetricInfo;
 use quorate::options::conditions::custom;
-use quorate::options::{OptionRules, Tuning};
-use quorate::registry::Protocol;
+use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
-use quorate::run_view::RunView;
-use quorate_engine::LeaderQuorum;
-use quorate_harness::declaration::Declaration;
-use quorate_harness::objects::Object;
 use quorate_patterns::sums::{Request, Sums};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Payments>();
-
-const LEDGER_MATCHES_PAYMENTS_CHECK: &str = "paid-is-charged";
 
 struct Payments;
 
@@ -52,14 +41,6 @@ impl Declaration for Payments {
     const SOURCE: &'static str = "Helland 2012";
     const CONVERGES: bool = true;
     const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(CHARGED_ONCE, "no payment is charged more than once, however often it is delivered"),
-        CheckInfo::new(
-            LEDGER_MATCHES_PAYMENTS_CHECK,
-            "at the end every acknowledged payment is in the ledger, and every charge belongs to a requested payment",
-        ),
-    ];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["charged"]), &["charged-once", "paid-is-charged"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/payments.toml",
@@ -86,7 +67,7 @@ impl Declaration for Payments {
         // Nothing else bounds the delay of a copy.
         let remembers =
             custom("remember at least as long as the run", |scope| scope.number("remember") >= scope.job.setup.duration as f64);
-        rules.promise(&[CHARGED_ONCE, LEDGER_MATCHES_PAYMENTS_CHECK, "payments.double_charged"], remembers);
+        rules.promise(&[Rule::ChargedOnce.name(), Rule::PaidIsCharged.name(), "payments.double_charged"], remembers);
     }
 
     fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {

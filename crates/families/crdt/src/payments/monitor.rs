@@ -3,9 +3,7 @@
 use super::message::Charge;
 use super::node::PaymentNode;
 use super::options::Options;
-use quorate_derive::Fact;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -22,8 +20,18 @@ pub enum Fact {
     Recovered(Vec<Charge>),
 }
 
-/// The property that no payment is charged more than once.
-pub const CHARGED_ONCE: &str = "charged-once";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = PaymentNode)]
+pub enum Rule {
+    /// No payment is charged more than once, however often it is delivered.
+    #[check(monitor, facts = [Fact::Charged])]
+    ChargedOnce,
+    /// At the end every acknowledged payment is in the ledger, and every charge belongs to a requested payment.
+    #[check(report, facts = [Fact::Charged])]
+    PaidIsCharged,
+    #[check(durable_state = super::actions::OnDisk)]
+    DurablePromises,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ChargeMonitor {
@@ -43,13 +51,11 @@ impl ChargeMonitor {
         }
         let Charge { payment_id, account, amount, .. } = charge;
         let evidence = format!("payment {} (amount {amount}, account {account}) was charged {charge_count} times", payment_id.0);
-        Err(PropertyViolation { property: CHARGED_ONCE, evidence })
+        Err(Rule::ChargedOnce.violated(evidence))
     }
 }
 
 impl Monitor<PaymentNode> for ChargeMonitor {
-    const PROPERTIES: &'static [&'static str] = &[CHARGED_ONCE];
-
     fn fact(&mut self, _: &Options, _: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Charged(charge) => self.count_charge(charge)?,

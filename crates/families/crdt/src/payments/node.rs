@@ -4,15 +4,9 @@ use super::message::{Charge, Message, Resend};
 use super::monitor::{ChargeMonitor, Fact};
 use super::options::Mistake;
 use super::options::Options;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
-use quorate::retransmission::Resends;
-use quorate_engine::actions::ActionCheck;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::state::{Datum, State, StateVariable};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 use quorate_engine::trace::list_briefly;
-use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, UpdateId, Wire};
 use quorate_patterns::sums::{Request, Response};
 use std::collections::VecDeque;
 
@@ -162,7 +156,7 @@ impl Actor for PaymentNode {
     type Response = Response<()>;
     type Monitor = ChargeMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = &[StateVariable::new("charges", "The amounts in the ledger, in order.")];
 

@@ -1,6 +1,6 @@
 //! Options of the payments protocol: how gateways retry, and how long the ledger remembers payment ids.
 
-use super::monitor::CHARGED_ONCE;
+use super::monitor::Rule;
 use quorate::costs::Cost;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::{Options, Variant};
@@ -31,10 +31,10 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The ledger ignores ids and charges a payment each time that it is delivered.
-    #[variant(caught_by = CHARGED_ONCE)]
+    #[variant(caught_by = Rule::ChargedOnce)]
     WithoutIds,
     /// The ledger forgets payment ids after half of the `resend` interval, so it charges retries again.
-    #[variant("idempotency-expiry", caught_by = CHARGED_ONCE)]
+    #[variant("idempotency-expiry", caught_by = Rule::ChargedOnce)]
     ForgetsIdsEarly,
     /// A gateway repeats an unanswered request in every interval, instead of doubling its wait.
     #[variant(caught_by = Cost::Retries.name())]

@@ -1,9 +1,8 @@
 //! Builds the report of a payments run: checks the final ledger, computes the metrics, and adds details as JSON (`evidence`),
 //! including a complaint from each customer who was overcharged.
 
-use super::LEDGER_MATCHES_PAYMENTS_CHECK;
 use super::message::Charge;
-use super::monitor::CHARGED_ONCE;
+use super::monitor::Rule;
 use super::node::{LEDGER_NODE, PaymentNode};
 use super::options::Mistake;
 use quorate::job::Report;
@@ -34,7 +33,7 @@ struct Payment<'a> {
 pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
     let Some(ledger_node) = run.replicas.get(LEDGER_NODE.index()).and_then(Option::as_ref) else {
         let verdict = Verdict::Unknown(format!("{LEDGER_NODE} is down at the end, so the ledger cannot be read"));
-        report.judge(LEDGER_MATCHES_PAYMENTS_CHECK, verdict);
+        report.judge(Rule::PaidIsCharged, verdict);
         return;
     };
     let mut charges_by_id: ChunkMap<OpId, Vec<Charge>> = ChunkMap::new();
@@ -53,7 +52,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
     let sent_count = count_payments(&|payment| payment.outcome.status != OperationStatus::Unsent);
     let complaints = payments.iter().filter_map(describe_complaint).take(COMPLAINTS_SHOWN_MAX);
     report.evidence = run.details_if_requested(|| json!({
-        "pattern": (!is_refuted(report, &[CHARGED_ONCE])).then_some("idempotent_design"),
+        "pattern": (!is_refuted(report, &[Rule::ChargedOnce.name()])).then_some("idempotent_design"),
         "operation": match run.options.mistake {
             Some(Mistake::WithoutIds) => "Process payment",
             _ => "Process payment ID=n",
@@ -74,7 +73,7 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
             "say": complaints.collect::<Vec<Value>>(),
         },
     }));
-    report.judge(LEDGER_MATCHES_PAYMENTS_CHECK, verdict);
+    report.judge(Rule::PaidIsCharged, verdict);
 }
 
 #[metrics(pub(super) METRICS)]

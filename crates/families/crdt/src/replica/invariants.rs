@@ -3,22 +3,13 @@
 use super::message::{Envelope, Message, Record, Response, Sessions};
 use super::node::Replica;
 use crate::types::VersionVector;
-use quorate::invariants::{Input, Invariant, NeverFalls, Reply, Step};
-use quorate_engine::actions::ActionCheck;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::{NodeId, OpId};
+use quorate::invariants::NeverFalls;
+use quorate::prelude::*;
 use quorate_epidemic::gossip::options::Reply as ReplyState;
 use std::collections::VecDeque;
 
-pub(crate) const CAUSAL_HISTORY: &str = "causal-history";
-
-pub(super) const CHECKS: &[ActionCheck<Replica>] = &[ActionCheck::invariant::<CausalHistory>(
-    CAUSAL_HISTORY,
-    "a replica logs operations in causal order, answers once its own are on disk, skips no delta, and never sends a state that lacks what it had",
-)];
-
 #[derive(Default)]
-struct CausalHistory {
+pub(crate) struct CausalHistory {
     /// By node: the number of operations that its next state must include. Most nodes of a large run need nothing else.
     operation_counts: Vec<u64>,
     replicas: ChunkMap<NodeId, Observed>,

@@ -13,12 +13,8 @@ use super::pinned::PinnedSnapshots;
 use super::texts::TextReportCause;
 use super::writes::{PendingWrite, groups_writes};
 use crate::generations::{higher_generation, unused_generation};
-use quorate::costs::CostChecks;
-use quorate_engine::actions::ActionCheck;
-use quorate_engine::actor::UpdateGuarantee;
-use quorate_engine::state::{InitialError, State, StateVariable};
+use quorate::prelude::*;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
-use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 use quorate_epidemic::gossip::message::Tick;
 use quorate_epidemic::gossip::options::{Mode, Reply};
 use std::collections::VecDeque;
@@ -177,7 +173,7 @@ impl Actor for Replica {
     type Response = Response;
     type Monitor = CrdtMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const RULES: Rules<Self> = crate::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::declared::VARIABLES;
 

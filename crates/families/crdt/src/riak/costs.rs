@@ -5,7 +5,7 @@ use super::message::{Call, Message, Record, Request};
 use super::monitor::Fact;
 use super::node::RiakNode;
 use crate::types::{Origin, PnCounter, Tally};
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step};
+use quorate::costs::{Budget, ForcedWrites};
 use quorate::prelude::*;
 use quorate_epidemic::costs::{RepeatAudit, RoundAudit, require, starts_handler};
 

@@ -4,21 +4,12 @@ use super::message::{Message, Record, Request, Response};
 use super::node::{RiakNode, join_counters};
 use super::options::Options;
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter};
-use quorate::invariants::{Input, Invariant, Reply, Step, Support};
-use quorate_engine::actions::ActionCheck;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::{NodeId, OpId};
+use quorate::invariants::Support;
+use quorate::prelude::*;
 use std::collections::VecDeque;
 
-pub(super) const QUORUMS_MET: &str = "quorums-met";
-
-pub(super) const CHECKS: &[ActionCheck<RiakNode>] = &[ActionCheck::invariant::<Quorums>(
-    QUORUMS_MET,
-    "an increment is acknowledged once w vnodes have it on disk, and a read returns the join of r vnodes' counters",
-)];
-
 #[derive(Default)]
-struct Quorums(ChunkMap<NodeId, Observed>);
+pub(super) struct Quorums(ChunkMap<NodeId, Observed>);
 
 #[derive(Default)]
 struct Observed {

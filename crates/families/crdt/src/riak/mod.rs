@@ -37,29 +37,18 @@ pub mod options;
 mod report;
 
 use message::{Request, Response};
-use monitor::UNIQUE_ACTORS;
+use monitor::Rule;
 use node::RiakNode;
-use quorate::check_info::CheckInfo;
 use quorate::history;
-use quorate::job::{ClientOperation, Report};
-use quorate::judge::{Cases, CasesOfChecks};
-use quorate::metric_info::MetricInfo;
 use quorate::objects::unsupported_message;
 use quorate::options::conditions::custom;
-use quorate::options::{OptionRules, Tuning};
-use quorate::registry::Protocol;
+use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
-use quorate::run_view::RunView;
-use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
+use quorate_check::history::Value;
 use quorate_epidemic::gossip::options::quiet_rounds;
-use quorate_harness::declaration::Declaration;
-use quorate_harness::objects::Object;
 use quorate_harness::options::reach::{declare_narrower_updates, fewer_copies};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RiakCounters>();
-
-const FINAL_VALUE_CHECK: &str = "bucket-value";
-const DURABILITY_CHECK: &str = "survivors-kept";
 
 struct RiakCounters;
 
@@ -71,16 +60,6 @@ impl Declaration for RiakCounters {
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "Riak-style counters on a consistent-hashing ring, with read repair and anti-entropy";
     const SOURCE: &'static str = "Basho riak_kv";
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(UNIQUE_ACTORS, "a vnode never reuses an actor id with a lower count than that id had reached"),
-        CheckInfo::new(
-            FINAL_VALUE_CHECK,
-            "at the end each vnode of a key has the sum of all acknowledged increments, except those lost with disks",
-        ),
-        CheckInfo::new(DURABILITY_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
-    ];
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["counted"]), &["unique-actors", "bucket-value", "survivors-kept", invariants::QUORUMS_MET])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/riak.toml",
@@ -99,7 +78,7 @@ impl Declaration for RiakCounters {
         let vnodes_meet = custom("5 rounds of anti-entropy per node after the last fault and update", |scope| {
             quiet_rounds(scope) >= 5.0 * f64::from(scope.job.setup.nodes)
         });
-        rules.promise(&[FINAL_VALUE_CHECK, DURABILITY_CHECK], vnodes_meet);
+        rules.promise(&[Rule::BucketValue.name(), Rule::SurvivorsKept.name()], vnodes_meet);
     }
 
     fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {

@@ -4,9 +4,7 @@
 use super::node::RiakNode;
 use super::options::Options;
 use crate::types::{Origin, Tally};
-use quorate_derive::Fact;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -32,8 +30,22 @@ pub enum Fact {
     LostDisk,
 }
 
-/// The property that an actor's total never decreases. It would decrease if a vnode reused its actor id after a disk loss.
-pub const UNIQUE_ACTORS: &str = "unique-actors";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = RiakNode)]
+pub enum Rule {
+    /// A vnode never reuses an actor id with a lower count than that id had reached.
+    #[check(monitor, facts = [Fact::Incremented])]
+    UniqueActors,
+    /// At the end each vnode of a key has the sum of all acknowledged increments, except those lost with disks.
+    #[check(report, facts = [Fact::Incremented])]
+    BucketValue,
+    /// At the end each vnode of a key has every increment that survived on any disk.
+    #[check(report, facts = [Fact::Incremented])]
+    SurvivorsKept,
+    /// An increment is acknowledged once w vnodes have it on disk, and a read returns the join of r vnodes' counters.
+    #[check(invariant = super::invariants::Quorums, facts = [Fact::Incremented])]
+    QuorumsMet,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CounterMonitor {
@@ -59,8 +71,6 @@ pub(super) fn gross_total(tally: &Tally) -> u64 {
 }
 
 impl Monitor<RiakNode> for CounterMonitor {
-    const PROPERTIES: &'static [&'static str] = &[UNIQUE_ACTORS];
-
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Incremented { request_id, key, amount, actor, tally } => {
@@ -74,7 +84,7 @@ impl Monitor<RiakNode> for CounterMonitor {
                         "{node} reuses actor id {actor}: adding {amount} to counter {key} brings its entry to {new_total}, but that id \
                          has counted {expected_total} in total"
                     );
-                    return Err(PropertyViolation { property: UNIQUE_ACTORS, evidence });
+                    return Err(Rule::UniqueActors.violated(evidence));
                 }
             }
             Fact::Merged { key, changed_entries } => {

@@ -5,14 +5,10 @@ use super::message::{Call, Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
-use quorate::retransmission::Resends;
+use quorate::prelude::*;
 use quorate::serial::Serial;
-use quorate_engine::actions::ActionCheck;
-use quorate_engine::collections::{ChunkMap, ChunkSet, Entry};
-use quorate_engine::state::{Datum, State, StateVariable};
-use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
+use quorate_engine::collections::Entry;
 
 type Ctx<'a> = Context<'a, RiakNode>;
 
@@ -287,7 +283,7 @@ impl Actor for RiakNode {
     type Response = Response;
     type Monitor = CounterMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = &[StateVariable::new("value", "By key, the value of its counter at this replica.")];
 

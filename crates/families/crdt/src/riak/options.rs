@@ -1,6 +1,6 @@
 //! Options of the Riak-style counters: the size of the ring, the replication factor, and the read and write quorums.
 
-use super::monitor::UNIQUE_ACTORS;
+use super::monitor::Rule;
 use quorate::costs::Cost;
 use quorate::job::Job;
 use quorate::options::OptionError;
@@ -40,7 +40,7 @@ pub struct Options {
 pub enum Mistake {
     /// A vnode that lost its disk keeps its old actor id and counts from zero again. Other vnodes drop its new increments as
     /// duplicates.
-    #[variant(caught_by = UNIQUE_ACTORS)]
+    #[variant(caught_by = Rule::UniqueActors)]
     #[exempt(worlds = "no disk is lost", search = "no disk is lost")]
     ActorIdReuse,
     /// Read repair also writes to the vnodes that are up to date.

@@ -3,9 +3,9 @@
 //! entry, or *tally*, per *actor* (writer): the actor's total increments and decrements.
 
 use super::message::{Request, Response};
+use super::monitor::Rule;
 use super::monitor::{Event, Fact, gross_total};
 use super::node::RiakNode;
-use super::{DURABILITY_CHECK, FINAL_VALUE_CHECK};
 use crate::types::dot::Origin;
 use quorate::job::Report;
 use quorate::judge::{Finding, IntoFinding, Status};
@@ -45,7 +45,7 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     let since = last_activity(report);
     let is_decided = !is_any_down && (!vnodes_differ || report.outcome.ended.since(since) >= allowed);
     for (check, verdict) in
-        [(FINAL_VALUE_CHECK, check_final_values(run, &increments_by_key)), (DURABILITY_CHECK, check_surviving_increments(run))]
+        [(Rule::BucketValue, check_final_values(run, &increments_by_key)), (Rule::SurvivorsKept, check_surviving_increments(run))]
     {
         let finding = match verdict {
             _ if is_any_down => Finding::not_judged("a node was down at the end, or byzantine"),
@@ -303,7 +303,7 @@ fn build_evidence(run: &RunView<'_, RiakNode>, report: &Report, increments_by_ke
                 "remote_vnodes": if waits_for_quorum { format!("{} before the answer, the others async", run.options.write_quorum - 1) } else { "async".to_string() },
             },
             "consistency": {
-                "model": (!is_refuted(report, &[FINAL_VALUE_CHECK, DURABILITY_CHECK])).then_some("eventual_consistency"),
+                "model": (!is_refuted(report, &[Rule::BucketValue.name(), Rule::SurvivorsKept.name()])).then_some("eventual_consistency"),
                 "convergence_guarantee": vnodes_agree(run, key).then_some("the vnodes agree at the end"),
                 "conflict_resolution": "join of the actors' entries",
             },

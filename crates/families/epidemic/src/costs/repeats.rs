@@ -1,7 +1,6 @@
 //! The cost of retransmission: a node repeats only unanswered requests, and only after a timeout.
 
 use quorate::costs::no_longer;
-use quorate::costs::{Audit, Cost, Step};
 use quorate::prelude::*;
 use quorate_engine::time::format_duration;
 use std::ops::RangeBounds;

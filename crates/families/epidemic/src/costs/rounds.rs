@@ -3,7 +3,7 @@
 use super::starts_handler;
 use crate::gossip::options::{Mode, Rounds};
 use quorate::costs::SharedTimers;
-use quorate::costs::{Audit, Cost, CostEvent, Repeats, Step, at_most};
+use quorate::costs::{Repeats, at_most};
 use quorate::prelude::*;
 
 /// For replicas that exchange whole states in each round.

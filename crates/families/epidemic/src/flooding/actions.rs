@@ -3,7 +3,6 @@
 use super::message::{Entry, Message};
 use super::node::Node;
 use super::options::Options;
-use quorate::invariants::Reply;
 use quorate::objects::broadcast::Response;
 use quorate::prelude::*;
 use quorate_engine::collections::HashSet;

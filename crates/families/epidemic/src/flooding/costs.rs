@@ -4,7 +4,7 @@ use super::message::Message;
 use super::node::Node;
 use crate::costs::{Neighbours, RepeatAudit, flooding_message_count, require};
 use quorate::costs::no_longer;
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step, at_most};
+use quorate::costs::{Budget, ForcedWrites, Repeats, at_most};
 use quorate::prelude::*;
 use quorate_engine::collections::{HashMap, HashSet};
 

@@ -15,7 +15,6 @@ pub(crate) mod options;
 
 use node::Node;
 use quorate::objects::broadcast::Broadcast;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

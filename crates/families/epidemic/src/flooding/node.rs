@@ -2,12 +2,9 @@
 
 use super::message::{Entry, Message, Resend};
 use super::options::{Mistake, Options};
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::objects::broadcast::{Request, Response};
 use quorate::prelude::*;
-use quorate::retransmission::Resends;
-use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

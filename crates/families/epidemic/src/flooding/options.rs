@@ -1,6 +1,5 @@
 //! Options and planted mistakes (deliberate bugs) of broadcast by flooding.
 
-use quorate::costs::Cost;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

@@ -7,12 +7,12 @@ use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
 use crate::state::{self, DATA, TIMESTAMPS};
-use quorate::costs::CostChecks;
 use quorate::objects::register::{Request, Response};
+use quorate::prelude::*;
 use quorate::sorted_map::Merged;
-use quorate_engine::state::{Datum, InitialError, State, StateVariable, past_operation};
+use quorate_engine::SharedContent;
+use quorate_engine::state::past_operation;
 use quorate_engine::trace::list_entries_briefly;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary, UpdateId, Wire};
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
@@ -138,6 +138,7 @@ impl Actor for Replica {
     type Response = Response;
     type Monitor = OverwriteMonitor;
 
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = &[TIMESTAMPS, DATA];
 

@@ -4,7 +4,7 @@ use super::actor::Replica;
 use super::message::Message;
 use super::options::{Mode, Partners};
 use crate::costs::{Allowance, Neighbours, RoundAudit};
-use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
+use quorate::costs::{ForcedWrites, at_most};
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 

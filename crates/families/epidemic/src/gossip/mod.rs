@@ -13,18 +13,15 @@ pub mod report;
 pub mod store;
 
 use actor::Replica;
-use monitor::NO_LOST_UPDATE;
+use monitor::Rule;
 use options::Rounds;
-use quorate::costs::Cost;
 use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::objects::register::Register;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
 pub const PROTOCOL: Protocol = Protocol::fast::<Gossip>();
 
-const REGISTER_CHECK: &str = "register";
 pub const ROUNDS_METRIC: &str = "gossip.rounds";
 
 struct Gossip;
@@ -40,11 +37,6 @@ impl Declaration for Gossip {
     // Gossip is only eventually consistent, so none of the standard consistency checks for registers applies.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(NO_LOST_UPDATE, "an overwritten value never replaces the write that overwrote it"),
-        CheckInfo::new(REGISTER_CHECK, "each register's final value comes from a write that no acknowledged write replaced"),
-    ];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["wrote"]), &["no-lost-update", "register"])];
     const METRICS: &'static [MetricInfo] =
         &[MetricInfo::number(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
     const SCENARIOS: &'static [&'static str] = &[
@@ -76,7 +68,7 @@ impl Declaration for Gossip {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
-        rules.promise(&[CONVERGES.name, REGISTER_CHECK], Rounds::suffice_to_converge());
+        rules.promise(&[CONVERGES.name, Rule::Register.name()], Rounds::suffice_to_converge());
         rules.add_caution(options::update_on_a_round);
         declare_group_commit(rules);
         rules.allow_any_topology();
@@ -120,7 +112,7 @@ pub enum ClockKind {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Timestamps come from the local wall clock, so under clock skew an older write can replace a newer one.
-    #[variant(caught_by = NO_LOST_UPDATE)]
+    #[variant(caught_by = Rule::NoLostUpdate)]
     WallClock,
     /// Only a strictly higher timestamp wins and ties are not broken, so replicas can keep different writes forever.
     #[variant("strict-timestamp", caught_by = CONVERGES.name)]

@@ -15,8 +15,16 @@ pub enum Fact {
     Replaced { old: UpdateId, new: UpdateId },
 }
 
-/// Once write B has overwritten write A, directly or transitively, no replica replaces B with A.
-pub const NO_LOST_UPDATE: &str = "no-lost-update";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Replica)]
+pub enum Rule {
+    /// An overwritten value never replaces the write that overwrote it.
+    #[check(monitor, facts = [Fact::Wrote])]
+    NoLostUpdate,
+    /// Each register's final value comes from a write that no acknowledged write replaced.
+    #[check(at_end = super::report::check_registers, facts = [Fact::Wrote])]
+    Register,
+}
 
 /// Tracks the chains of overwrites.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -77,14 +85,12 @@ impl OverwriteMonitor {
 }
 
 impl Monitor<Replica> for OverwriteMonitor {
-    const PROPERTIES: &'static [&'static str] = &[NO_LOST_UPDATE];
-
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
             Fact::Wrote { update, overwritten } => self.record_write(update, overwritten),
             Fact::Replaced { old, new } if self.has_overwritten(old, new) => {
                 let evidence = format!("{node} restored {new} in place of {old}, which had overwritten it");
-                return Err(PropertyViolation { property: NO_LOST_UPDATE, evidence });
+                return Err(Rule::NoLostUpdate.violated(evidence));
             }
             Fact::Replaced { .. } => {}
         }

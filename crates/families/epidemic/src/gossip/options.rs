@@ -1,8 +1,6 @@
 //! Options for gossip rounds: how often a replica contacts peers, which peers, and what it sends. Shared with the CRDT protocols.
 
 use super::actor::FANOUT_MAX;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::options::conditions::{Condition, Scope};
 use quorate::prelude::*;
 use quorate_engine::topology::Topology;

@@ -1,10 +1,10 @@
 //! The gossip report: checks the final register values, and shows how updates spread from round to round. A *holder* is a node
 //! that has an update.
 
+use super::ROUNDS_METRIC;
 use super::actor::Replica;
 use super::monitor::Fact;
 use super::options::Mode;
-use super::{REGISTER_CHECK, ROUNDS_METRIC};
 use crate::costs::closed_form_of_rounds;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
@@ -17,8 +17,6 @@ use serde_json::{Value, json};
 const UPDATES_SHOWN_MAX: usize = 10;
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
-    let verdict = check_registers(run, report);
-    report.judge(REGISTER_CHECK, verdict);
     let (rounds, convergence) = (&run.options.rounds, &report.outcome.convergence);
     report.evidence =
         run.details_if_requested(|| describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, convergence));
@@ -89,8 +87,7 @@ fn theoretical_rounds(node_count: u64, growth: u64) -> u32 {
     (0..).find(reaches_all).expect("the growth factor must exceed 1")
 }
 
-/// Evaluates [`REGISTER_CHECK`]: every final value comes from a write that no acknowledged write has overwritten.
-fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
+pub(super) fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
     let outcome = &report.outcome;
     let operation_indices: ChunkMap<UpdateId, usize> =
         outcome.convergence.updates.iter().map(|update| (update.update, update.operation.index())).collect();

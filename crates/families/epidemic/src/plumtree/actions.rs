@@ -5,7 +5,6 @@ use super::message::{Entry, Message};
 use super::node::Node;
 use super::options::Options;
 use crate::entry_log::Record;
-use quorate::invariants::Reply;
 use quorate::objects::broadcast::Response;
 use quorate::prelude::*;
 

@@ -4,7 +4,7 @@ use super::message::{Entry, Fact, Message, REPAIR_KINDS, Timer};
 use super::node::Node;
 use crate::costs::{flooding_message_count, require};
 use crate::entry_log::Record;
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step, at_most, no_longer};
+use quorate::costs::{Budget, ForcedWrites, Repeats, at_most, no_longer};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[

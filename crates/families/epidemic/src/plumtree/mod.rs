@@ -22,7 +22,6 @@ use message::Measure;
 use node::Node;
 use options::Options;
 use quorate::objects::broadcast::Broadcast;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Plumtree>();

@@ -6,11 +6,8 @@ use super::options::{Mistake, Options};
 use super::overlay::{Mode, Overlay};
 use super::summary::Digests;
 use crate::entry_log::{EntryLog, Record};
-use quorate::costs::CostChecks;
-use quorate::deadlines::TimerQueue;
 use quorate::objects::broadcast::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
 /// The most missing ids that a node takes from one range. It asks for the rest after later heartbeats.

@@ -1,6 +1,5 @@
 //! Options and planted mistakes of Plumtree.
 
-use quorate::costs::Cost;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]

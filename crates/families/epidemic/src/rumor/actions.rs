@@ -3,7 +3,6 @@
 use super::message::{LoggedRumor, Message};
 use super::node::Node;
 use super::options::Options;
-use quorate::invariants::Reply;
 use quorate::objects::register::Response;
 use quorate::prelude::*;
 

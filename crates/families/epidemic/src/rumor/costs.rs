@@ -7,7 +7,7 @@ use super::node::Node;
 use super::options::{Mode, NecessityTest, Options, Removal, Start};
 use crate::costs::{Allowance, RoundAudit, require, starts_handler};
 use crate::newest::{Entry, Timestamp};
-use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
+use quorate::costs::{ForcedWrites, at_most};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[

@@ -36,7 +36,6 @@ use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
 use quorate::group_commit::declare_group_commit;
 use quorate::objects::register::Register;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 

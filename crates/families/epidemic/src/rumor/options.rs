@@ -3,7 +3,6 @@
 //! *counter* of such contacts for each rumor, and stops spreading the rumor when the counter reaches k.
 
 use crate::newest::{NEWEST_WINS, NO_FORGETTING};
-use quorate::costs::Cost;
 use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 

@@ -5,7 +5,6 @@ use super::node::Node;
 use super::options::Options;
 use super::store::Store;
 use crate::entry_log::Record;
-use quorate::invariants::Reply;
 use quorate::objects::register::Response;
 use quorate::prelude::*;
 

@@ -4,7 +4,7 @@ use super::message::{Digest, Message, version_in};
 use super::node::Node;
 use crate::costs::{Allowance, RoundAudit, require};
 use crate::entry_log::Record;
-use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
+use quorate::costs::{ForcedWrites, at_most};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[

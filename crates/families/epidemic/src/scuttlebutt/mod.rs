@@ -23,7 +23,6 @@ use node::Node;
 use options::Options;
 use quorate::judge::without_promise;
 use quorate::objects::register::Register;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 

@@ -6,10 +6,8 @@ use super::options::{Mistake, Options};
 use super::selection::select_deltas;
 use super::store::Store;
 use crate::entry_log::{EntryLog, Record};
-use quorate::costs::CostChecks;
 use quorate::objects::register::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -1,7 +1,6 @@
 //! Options and planted mistakes of Scuttlebutt.
 
 use super::checks::NO_GAPS;
-use quorate::costs::Cost;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]

@@ -113,7 +113,7 @@ impl Validator {
         for (operation, request) in commit.block.requests.iter().map(|signed| (**signed).clone()) {
             if !self.machine.has_applied(operation) {
                 self.mempool.remove(&operation);
-                responses.push((operation, self.machine.apply(ctx, &Command { operation, request }, UPDATE_ORIGIN)));
+                responses.push((operation, self.machine.execute(ctx, &Command { operation, request }, UPDATE_ORIGIN)));
             }
         }
         for (vote, _) in &commit.block.evidence {

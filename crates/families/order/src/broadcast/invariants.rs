@@ -6,7 +6,7 @@ use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
 use quorate::dense_map::DenseMap;
-use quorate::invariants::{Input, NeverFalls, Reply, Step};
+use quorate::invariants::NeverFalls;
 use quorate::prelude::*;
 
 pub(super) const STEPS_JUSTIFIED: &str = "steps-justified";

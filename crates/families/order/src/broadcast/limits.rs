@@ -7,7 +7,6 @@ use super::options::Options;
 use super::options::{Guarantee, Relay};
 use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::invariants::Support;
 use quorate::prelude::*;
 

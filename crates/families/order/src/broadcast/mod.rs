@@ -37,13 +37,11 @@ mod waits;
 use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::request::ChannelBroadcast;
 use crate::{promises, resending};
+use invariants::STEPS_JUSTIFIED;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
 use quorate::delivery_order::DeliveryOrder;
-use quorate::job::Job;
-use quorate::mistakes::Variant;
 use quorate::options::conditions::custom;
-use quorate::options::{Field, OptionError, OptionRules};
 use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
@@ -192,6 +190,9 @@ impl<const INDEX: usize> BroadcastProtocol<INDEX> {
     };
 }
 
+const DELIVERIES: Cases = Cases::Facts(&["delivered"]);
+const BROADCASTS: Cases = Cases::Facts(&["broadcast"]);
+
 impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     type Actor = Process;
     type Object = ChannelBroadcast;
@@ -207,10 +208,15 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
         Guarantee::Reliable | Guarantee::Uniform => &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, AGREEMENT_CHECK],
         Guarantee::Fifo | Guarantee::Causal | Guarantee::Total => &CHECKS,
     };
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered"]),
-        (Cases::Facts(&["broadcast"]), &["agreement", "validity", invariants::STEPS_JUSTIFIED]),
-    ];
+    const CASES: &'static [CasesOfChecks] = match Self::INFO.guarantee {
+        Guarantee::BestEffort => {
+            &[(DELIVERIES, &["no-creation", "no-duplication"]), (BROADCASTS, &["validity", STEPS_JUSTIFIED])]
+        }
+        Guarantee::Reliable | Guarantee::Uniform => {
+            &[(DELIVERIES, &["no-creation", "no-duplication"]), (BROADCASTS, &["agreement", STEPS_JUSTIFIED])]
+        }
+        _ => &[(DELIVERIES, &["no-creation", "no-duplication", "ordered"]), (BROADCASTS, &["agreement", STEPS_JUSTIFIED])],
+    };
     const METRICS: &'static [MetricInfo] = METRICS;
     const OPTIONS: &'static [Field] = Self::INFO.options;
     const VARIANTS: &'static [Variant] = Self::INFO.variants;

@@ -13,12 +13,9 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::{MessageId, state};
-use quorate::costs::CostChecks;
 use quorate::dense_map::DenseMap;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
-use quorate_engine::actor::UpdateGuarantee;
-use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;

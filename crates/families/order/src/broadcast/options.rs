@@ -1,10 +1,7 @@
 //! Options of the broadcast protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::mistakes::Variant;
-use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
+use quorate::options::{Options as _, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

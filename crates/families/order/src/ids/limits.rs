@@ -4,9 +4,7 @@ use super::message::{AllocationRequest, Message, Request, Timer};
 use super::node::{ALLOCATOR, Node};
 use super::options::Scheme;
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
-use quorate_engine::time::MILLISECOND;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(&[
     (Cost::Messages, "one request and one grant per id, or per block that is used up; none with snowflake"),

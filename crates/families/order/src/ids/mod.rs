@@ -42,7 +42,6 @@ use node::Node;
 use options::Options;
 use quorate::history;
 use quorate::objects::unsupported_message;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<UniqueIds>();

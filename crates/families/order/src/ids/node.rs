@@ -8,11 +8,8 @@ use super::monitor::{Fact, UniquenessMonitor};
 use super::options::{Mistake, Options, Scheme};
 use super::snowflake::{self, SnowflakeGenerator, WaitReason};
 use crate::log::is_disk_lost;
-use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::{Resends, is_resend_due};
-use quorate_engine::state::{State, StateVariable};
-use quorate_engine::time::MILLISECOND;
+use quorate::retransmission::is_resend_due;
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;

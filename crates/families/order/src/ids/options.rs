@@ -2,9 +2,6 @@
 
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

@@ -5,7 +5,6 @@ use super::node::Process;
 use super::options::Options;
 use crate::MessageId;
 use crate::limits::{BYTES, Judge, Limits, PerNode, RETRIES, WAITS, starts_handler};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<IsisLimits>>(&[

@@ -23,7 +23,6 @@ use crate::{promises, resending};
 use node::Process;
 use options::Options;
 use quorate::delivery_order::DeliveryOrder;
-use quorate::options::OptionRules;
 use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

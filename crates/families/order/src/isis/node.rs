@@ -8,10 +8,8 @@ use crate::checks::{BroadcastActor, BroadcastEvent, DeliveryMonitor};
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::state::{DELIVERED, WAITING};
-use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::{ResendTimer, Resends};
-use quorate_engine::state::{Datum, State, StateVariable};
+use quorate::retransmission::ResendTimer;
 use quorate_engine::trace::list_briefly;
 use std::ops::Bound::{Excluded, Unbounded};
 

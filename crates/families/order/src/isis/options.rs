@@ -1,7 +1,6 @@
 //! Options and planted mistakes of ISIS.
 
 use crate::checks::ORDERED;
-use quorate::costs::Cost;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

@@ -3,7 +3,6 @@
 
 use super::node::{Node, Response};
 use super::{MutexAlgorithm, Timestamp, lamport, maekawa, quorums, ricart_agrawala, suzuki_kasami};
-use quorate::invariants::{Input, Reply, Step};
 use quorate::prelude::*;
 
 pub(super) const PERMISSIONS: &str = "permissions";

@@ -10,7 +10,6 @@ use super::ricart_agrawala::RicartAgrawala;
 use super::suzuki_kasami::SuzukiKasami;
 use super::{MutexAlgorithm, quorums};
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const fn checks<A: MutexAlgorithm>() -> CostChecks<Node<A>> {

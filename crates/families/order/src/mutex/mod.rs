@@ -36,7 +36,6 @@ use node::{Node, Request, Response};
 use options::Options;
 use quorate::history;
 use quorate::objects::unsupported_message;
-use quorate::options::OptionRules;
 use quorate::prelude::*;
 use std::collections::VecDeque;
 use std::fmt::Debug;

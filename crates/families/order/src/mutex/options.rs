@@ -3,7 +3,6 @@
 use super::NO_STARVATION;
 use super::monitor::MUTUAL_EXCLUSION;
 pub use crate::broadcast::options::Links;
-use quorate::costs::Cost;
 use quorate::options::Variants;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

@@ -8,7 +8,7 @@ use quorate::measurements::units::without_repairs;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
-use quorate_engine::time::{SECOND, seconds};
+use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
 /// Maximum number of nodes listed in the report's JSON details.

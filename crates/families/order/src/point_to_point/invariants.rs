@@ -4,7 +4,6 @@ use super::message::{Envelope, Message, Record};
 use super::node::Node;
 use super::options::Options;
 use crate::request::Response;
-use quorate::invariants::{Input, Reply, Step};
 use quorate::prelude::*;
 
 pub(super) const WINDOW_KEPT: &str = "window-kept";

@@ -6,7 +6,6 @@ use super::node::Node;
 use super::options::Options;
 use crate::limits::{self, Judge, Limits, PerNode};
 use crate::request::Request;
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(&[

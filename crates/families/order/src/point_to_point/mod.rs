@@ -31,7 +31,6 @@ use crate::request::ChannelBroadcast;
 use crate::resending;
 use node::Node;
 use options::Options;
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
 

@@ -9,11 +9,9 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
-use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::{ResendTimer, Resends};
+use quorate::retransmission::ResendTimer;
 use quorate::serial::Serial;
-use quorate_engine::state::{Datum, State, StateVariable};
 
 type Ctx<'a> = Context<'a, Node>;
 

@@ -1,7 +1,6 @@
 //! Options of point-to-point delivery, and its planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::NO_DUPLICATION;
-use quorate::costs::Cost;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

@@ -5,7 +5,7 @@ use super::node::Process;
 use super::options::Options;
 use crate::epoch::Epoch;
 use crate::stored_by_majority::{self, Logged, Sequencing};
-use quorate::invariants::{Input, NeverFalls, Step, Support};
+use quorate::invariants::{NeverFalls, Support};
 use quorate::prelude::*;
 
 pub(super) const TOKEN_RULES: &str = "token-rules";
@@ -16,7 +16,7 @@ pub(super) const CHECKS: &[ActionCheck<Process>] = &[
         TOKEN_RULES,
         "a process passes each token on once and none of a sealed epoch; creating a token, or calling a number stable, takes a majority",
     ),
-    stored_by_majority::check(),
+    ActionCheck::invariant::<stored_by_majority::Copies>(stored_by_majority::CHECK.name, stored_by_majority::CHECK.summary),
 ];
 
 impl Sequencing for Process {

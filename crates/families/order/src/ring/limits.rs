@@ -7,7 +7,6 @@ use super::options::Options;
 use super::options::SequencingMode;
 use crate::epoch::Epoch;
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed>>(&[

@@ -54,12 +54,9 @@ use node::Process;
 use options::{Options, SequencingMode};
 use quorate::check_info::concat_arrays;
 use quorate::delivery_order::DeliveryOrder;
-use quorate::job::Job;
 use quorate::options::conditions::{custom, is};
-use quorate::options::{OptionError, OptionRules};
 use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
-use quorate_engine::setup::Setup;
 
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();

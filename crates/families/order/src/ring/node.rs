@@ -14,10 +14,7 @@ use crate::epoch::Epoch;
 use crate::log::{Log, is_disk_lost};
 use crate::request::{Request, Response};
 use crate::state;
-use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::Resends;
-use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;

@@ -2,7 +2,6 @@
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::checks::ORDERED;
-use quorate::costs::Cost;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

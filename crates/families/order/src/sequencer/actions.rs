@@ -1,15 +1,31 @@
-//! What the messages and deliveries of the sequencer protocols promise to be on disk.
+//! The checks of the sequencer protocols, and what their messages and deliveries promise to be on disk.
 
 use super::epoch::Epoch;
+use super::fact::Fact;
 use super::message::{Envelope, Message, Record};
 use super::node::Process;
 use super::options::Options;
-use crate::stored_by_majority::{self, Logged, Sequencing};
+use crate::checks;
+use crate::stored_by_majority::{self, Copies, Logged, Sequencing};
 use quorate::dense_map::DenseMap;
-use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
+use quorate::prelude::*;
 
-pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>(), stored_by_majority::check()];
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Process)]
+pub(super) enum Rule {
+    #[check(monitor, shared = checks::NO_CREATION_CHECK, facts = [Fact::Delivered])]
+    NoCreation,
+    #[check(monitor, shared = checks::NO_DUPLICATION_CHECK, facts = [Fact::Delivered])]
+    NoDuplication,
+    #[check(monitor, shared = checks::ORDERED_CHECK, facts = [Fact::Delivered])]
+    Ordered,
+    #[check(report, shared = checks::AGREEMENT_CHECK, facts = [Fact::Delivered])]
+    Agreement,
+    #[check(durable_state = OnDisk)]
+    DurablePromises,
+    #[check(invariant = Copies, shared = stored_by_majority::CHECK, facts = [Fact::Delivered])]
+    StoredByMajority,
+}
 
 impl Sequencing for Process {
     fn logged(options: &Options, record: &Record) -> Option<Logged> {

@@ -8,7 +8,6 @@ use super::options::MessagePattern;
 use super::options::Options;
 use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed>>(&[

@@ -44,23 +44,19 @@ mod report;
 mod takeover;
 mod waits;
 
-use super::checks;
 use super::request::ChannelBroadcast;
 use crate::promises::{self, hop_time, lost_node_count};
 use crate::resending;
-use crate::stored_by_majority::STORED_BY_MAJORITY;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
 use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::delivery_order::DeliveryOrder;
-use quorate::job::Job;
+use quorate::options::Options as _;
 use quorate::options::conditions::{Condition, above, custom, is};
-use quorate::options::{Field, OptionError, OptionRules, Options as _};
 use quorate::orders::declare_promised_order;
 use quorate::prelude::*;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
-use quorate_engine::setup::Setup;
 use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
@@ -96,9 +92,6 @@ impl Declaration for FixedSequencer {
         "total order by one sequencer that numbers all messages; if it fails, another node takes over with a majority";
     const SOURCE: &'static str = "Défago, Schiper and Urbán 2004, §4.1; Balakrishnan et al. 2012 (CORFU)";
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
@@ -150,8 +143,6 @@ impl Declaration for SequencerPerChannel {
         "total order per channel: consistent hashing assigns channels to sequencers, and reassigns them after a failure";
     const SOURCE: &'static str = "Mirrokni, Thorup and Zadimoghaddam 2018";
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = FixedSequencer::CHECKS;
-    const CASES: &'static [CasesOfChecks] = FixedSequencer::CASES;
     const METRICS: &'static [MetricInfo] = FixedSequencer::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/channels.toml",

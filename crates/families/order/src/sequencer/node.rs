@@ -13,10 +13,7 @@ use crate::checks::DeliveryMonitor;
 use crate::log::Log;
 use crate::request::{Request, Response};
 use crate::state;
-use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::Resends;
-use quorate_engine::state::{Datum, State, StateVariable};
 use std::rc::Rc;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
@@ -264,7 +261,7 @@ impl Actor for Process {
     type Response = Response;
     type Monitor = DeliveryMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = super::actions::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
     const STATE: &'static [StateVariable] = &[
         StateVariable::new("is-sequencer", "Whether the node orders some channel."),

@@ -3,9 +3,6 @@
 use super::placement::{Placement, PlacementOptions};
 use crate::checks::{NO_DUPLICATION, ORDERED};
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;

@@ -3,8 +3,6 @@
 //! positions on a hash ring, and a channel belongs to the next sequencer with spare capacity. With n sequencers and m channels,
 //! no sequencer gets more than ⌈(1+ε)m/n⌉ channels.
 
-use quorate::job::Job;
-use quorate::options::OptionError;
 use quorate::options::conditions::{Condition, above, is_zero};
 use quorate::prelude::*;
 use quorate_engine::random::mix;

@@ -37,7 +37,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     crate::state::report_deliveries(run, report);
     if !run.options.placement.all_nodes_deliver() {
         let verdict = Verdict::NotJudged("only a channel's members deliver its messages; see the agreement check".to_string());
-        report.judge(CONVERGES, verdict);
+        report.overrule(CONVERGES, verdict);
     }
     checks::add_to_report(run, report);
     if !run.options.allows_takeover() {

@@ -6,7 +6,6 @@ use super::message::{Message, Record};
 use super::node::Process;
 use super::options::Options;
 use crate::limits::{self, Judge, Limits, PerNode};
-use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed>>(&[

@@ -24,7 +24,6 @@ use crate::request::{self, ChannelBroadcast};
 use crate::{checks, promises};
 use node::Process;
 use quorate::delivery_order::DeliveryOrder;
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::orders::declare_promised_order;
 use quorate::prelude::*;

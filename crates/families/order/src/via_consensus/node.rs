@@ -9,13 +9,10 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::state;
-use quorate::costs::CostChecks;
 use quorate::machine;
 use quorate::prelude::*;
-use quorate::retransmission::{ResendTimer, Resends};
+use quorate::retransmission::ResendTimer;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
-use quorate_engine::disk::Retention;
-use quorate_engine::state::{Datum, State, StateVariable};
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 

@@ -1,9 +1,6 @@
 //! Options of consensus-based broadcast: the retry interval for proposals, and the timeouts of the embedded Raft server.
 
 use crate::checks::ORDERED;
-use quorate::costs::Cost;
-use quorate::job::Job;
-use quorate::options::{Field, OptionError, OptionValue};
 use quorate::prelude::*;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::options as raft;

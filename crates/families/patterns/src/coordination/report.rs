@@ -42,7 +42,7 @@ impl UpdateTimeline {
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     match run.options.non_convergence_reason() {
-        Some(reason) => report.judge(CONVERGES, Finding::not_judged(reason)),
+        Some(reason) => report.overrule(CONVERGES, Finding::not_judged(reason)),
         None => skip_convergence_if_tree_is_cut(run, report),
     }
     let node_count = run.job.setup.nodes;

@@ -19,7 +19,7 @@ const UPDATES_SHOWN_MAX: usize = 10;
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     if run.options.announce_to == AnnounceTo::Nobody {
         let verdict = Verdict::NotJudged("versions are not announced, so lost messages stay lost".to_string());
-        report.judge(CONVERGES, verdict);
+        report.overrule(CONVERGES, verdict);
     }
     let outcome = &report.outcome;
     let sent =

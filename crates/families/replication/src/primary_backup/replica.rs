@@ -182,7 +182,7 @@ impl Replica {
             let Entry { primary, command, .. } = self.log.entry(self.applied_count).clone();
             self.applied_count += 1;
             self.log.mark_applied(command.operation);
-            let response = self.machine.apply(ctx, &command, primary);
+            let response = self.machine.execute(ctx, &command, primary);
             if self.operations_awaiting_commit.remove(&command.operation) {
                 ctx.reply(command.operation, response);
                 has_answered = true;

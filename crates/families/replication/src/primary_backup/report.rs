@@ -75,7 +75,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
             judge::NOTHING_LOST,
         ];
         report.excuse(&of_clients, judge::lost_disk(&report.outcome));
-        report.judge(VIEW_HAS_ACKED_WRITES, Finding::not_judged("asynchronous mode does not promise it"));
+        report.overrule(VIEW_HAS_ACKED_WRITES, Finding::not_judged("asynchronous mode does not promise it"));
     }
     report.set_closed_form(closed_form(run));
     report.metrics.extend(measure(lost_count, failovers().count()));

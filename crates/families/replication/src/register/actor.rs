@@ -101,7 +101,7 @@ impl RegisterNode {
 
     fn apply(&mut self, ctx: &mut Ctx<'_>, command: &Command) -> Response {
         self.applied_operations.push(command.operation);
-        self.state_machine.apply(ctx, command, STORAGE_NODE)
+        self.state_machine.execute(ctx, command, STORAGE_NODE)
     }
 
     /// Applies the commands whose records are durable, and replies to their clients.

@@ -88,6 +88,12 @@ impl Default for Machine {
     }
 }
 
+impl From<Machine> for Datum {
+    fn from(machine: Machine) -> Datum {
+        machine.to_datum()
+    }
+}
+
 impl Machine {
     pub fn new(object: Object) -> Machine {
         let state = match object {
@@ -99,7 +105,7 @@ impl Machine {
         Machine { state, responses: ResponseCache::default() }
     }
 
-    /// The cached response to an operation, or `None` if it has not been applied or [`Machine::apply_for_client`] has discarded
+    /// The cached response to an operation, or `None` if it has not been applied or [`Machine::execute_for_client`] has discarded
     /// the response.
     #[inline]
     pub fn cached_response(&self, operation: OpId) -> Option<&Response> {
@@ -163,11 +169,24 @@ impl Machine {
         }
     }
 
-    /// Applies a command and reports its changes to the simulator. `origin` is the node that first logged the command.
+    /// Applies a command and reports its changes to the simulator. `origin` is the node that first logged the command. A command
+    /// whose operation has been applied before changes nothing, and gets the first response again.
     ///
     /// The simulator checks that no acknowledged update is lost. A write, grant or release must survive until a later update
     /// supersedes it. Appends and additions must survive forever.
+    ///
+    /// # Panics
+    /// If [`Machine::execute_for_client`] has discarded that response.
     pub fn apply<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, origin: NodeId) -> Response {
+        if !self.has_applied(command.operation) {
+            return self.execute(ctx, command, origin);
+        }
+        self.cached_response(command.operation).expect("the response was discarded; ask `has_applied` first").clone()
+    }
+
+    /// Like [`Machine::apply`], but executes a retried command again. It serves a caller that has asked [`Machine::has_applied`],
+    /// and a planted mistake.
+    pub fn execute<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, origin: NodeId) -> Response {
         let Command { operation, request } = command;
         // A byzantine node may invent any operation.
         let update = UpdateId { origin, number: operation.0.wrapping_add(1) };
@@ -180,10 +199,10 @@ impl Machine {
         response
     }
 
-    /// Like [`Machine::apply`] with [`UPDATE_ORIGIN`], but limits the cached responses to the last one of each client and those
+    /// Like [`Machine::execute`] with [`UPDATE_ORIGIN`], but limits the cached responses to the last one of each client and those
     /// to the latest 1,024 commands. [`Machine::has_applied`] still knows every operation.
-    pub fn apply_for_client<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, client: NodeId) -> Response {
-        let response = self.apply(ctx, command, UPDATE_ORIGIN);
+    pub fn execute_for_client<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, client: NodeId) -> Response {
+        let response = self.execute(ctx, command, UPDATE_ORIGIN);
         self.responses.assign_to_client(command.operation, client);
         response
     }

@@ -6,7 +6,8 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::workload::Access;
 
-/// What a check judges. See [`Declaration::CASES`](crate::declaration::Declaration::CASES).
+/// What a check judges. Unless it says so, a check of the history judges the operations that succeeded, and a monitor
+/// all facts. A check at the end of the run may state its own count with [`Finding::with_cases`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Cases {

@@ -27,8 +27,21 @@ impl CheckName for CheckInfo {
 }
 
 impl Report {
-    /// Adds the result of a check, or replaces it.
+    /// Adds the result of a check. It replaces an earlier result, unless that has stronger evidence against the property. Only
+    /// [`Report::revise`] and [`Report::excuse`] can withdraw a violation.
     pub fn judge(&mut self, check: impl CheckName, result: impl IntoFinding) {
+        self.keep_graver(check.check_name(), result.into_finding());
+    }
+
+    fn keep_graver(&mut self, check: &'static str, finding: Finding) {
+        if self.finding(check).is_none_or(|earlier| gravity(&earlier) <= gravity(&finding)) {
+            self.overrule(check, finding);
+        }
+    }
+
+    /// Like [`Report::revise`], with a result that does not depend on the earlier one. Adds the check if the report lacks it.
+    #[doc(hidden)]
+    pub fn overrule(&mut self, check: impl CheckName, result: impl IntoFinding) {
         let mut finding = result.into_finding();
         finding.check = check.check_name();
         self.store(finding);
@@ -58,7 +71,7 @@ impl Report {
     /// Changes the result of a check, if the report has it.
     pub fn revise(&mut self, check: impl CheckName, revise: impl FnOnce(Finding) -> Finding) {
         if let Some(finding) = self.finding(check) {
-            self.judge(check, revise(finding));
+            self.overrule(check, revise(finding));
         }
     }
 
@@ -101,6 +114,16 @@ impl Report {
         let findings = &mut self.outcome.findings;
         findings.retain(|other| other.check != finding.check);
         findings.push(finding);
+    }
+}
+
+/// A violation of liveness ranks below one of safety, because a fault or a longer run may still excuse it.
+fn gravity(finding: &Finding) -> u8 {
+    match finding.status {
+        Status::Violated if !finding.is_liveness => 3,
+        Status::Violated => 2,
+        Status::TooShort | Status::Unpromised => 1,
+        _ => 0,
     }
 }
 

@@ -23,17 +23,17 @@ const CHECKS_OF_ANSWERS: [CheckInfo; 7] =
 
 /// What a protocol's declaration says about its checks.
 #[derive(Clone, Copy, Default)]
-pub struct DeclaredChecks {
-    pub cases: &'static [CasesOfChecks],
+pub struct DeclaredChecks<'a> {
+    pub cases: &'a [CasesOfChecks],
     pub own: &'static [CheckInfo],
     pub guarantees: &'static [&'static str],
     /// The properties of a monitor that sees only facts.
-    pub on_facts: &'static [&'static str],
+    pub on_facts: &'a [&'static str],
     /// Whether the protocol's fault model has byzantine nodes.
     pub tolerates_liars: bool,
 }
 
-impl DeclaredChecks {
+impl DeclaredChecks<'_> {
     /// The kinds of cases that a check judges. Empty if nothing says so.
     fn cases_of(&self, check: &str) -> Vec<Cases> {
         let declared: Vec<Cases> =
@@ -53,7 +53,7 @@ impl DeclaredChecks {
 }
 
 /// Applies the rules to all checks of a report.
-pub fn apply_rules(job: &Job<'_>, report: &mut Report, declared: &DeclaredChecks) {
+pub fn apply_rules(job: &Job<'_>, report: &mut Report, declared: &DeclaredChecks<'_>) {
     // Most checks of a protocol judge the same cases, and a run may have millions.
     let mut counts: Vec<(Cases, u64)> = Vec::new();
     report.revise_all(|mut finding, outcome| {

@@ -25,7 +25,7 @@ pub(in crate::run) fn excuse_violations_that_await_repairs(plan: &Plan, job: &Jo
     let obstructed: Vec<Finding> = open_findings(report).filter(is_obstructed).collect();
     for finding in obstructed {
         let reviewed = Run { plan, job, outcome: &report.outcome }.review_excuse(finding);
-        report.judge(reviewed.check, reviewed);
+        report.overrule(reviewed.check, reviewed);
     }
 }
 
@@ -42,13 +42,13 @@ fn excuse_if_cured(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     let liar = || faults.obstacle_among(&[Impairment::Byzantine]).map(|liar| liar.to_string());
     let Some(reason) = faults.obstacle().map(|obstacle| obstacle.to_string()).or(outage).or_else(liar) else { return };
     for finding in suspects.extract_if(.., |finding| finding.status == Status::Undecided) {
-        report.judge(finding.check, Finding::not_judged(format!("{}, and {reason}", finding.reason)));
+        report.overrule(finding.check, Finding::not_judged(format!("{}, and {reason}", finding.reason)));
     }
     let repairs = Repairs::of(job.setup, &report.outcome, Scope::Obstacles);
     suspects.retain(|finding| !repairs.is_empty() && (!finding.is_stated || finding.is_liveness && has_outage));
     let repaired = Job { setup: &repairs.at_end(), ..job.clone() };
     for (finding, _) in try_longer_runs(plan, &repaired, &report.outcome, suspects, &mut is_unsettled) {
-        report.judge(finding.check, finding.unless(Some(&reason)));
+        report.overrule(finding.check, finding.unless(Some(&reason)));
     }
 }
 
@@ -62,7 +62,7 @@ pub(super) fn withdraw_hindered_violations(plan: &Plan, job: &Job<'_>, report: &
         open_findings(report).filter(|finding| finding.status == Status::Violated && may_wait(finding)).collect();
     for finding in violations {
         if let Some(doubt) = (Run { plan, job, outcome: &report.outcome }).find_doubt(&finding) {
-            report.judge(finding.check, finding.because(Status::Undecided, doubt));
+            report.overrule(finding.check, finding.because(Status::Undecided, doubt));
         }
     }
 }

@@ -286,7 +286,7 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
         }
         append_rows(text, 4, &[("protocols", meaning.protocols.join(", "))]);
     }
-    if name != quorate_engine::monitor::UNIQUE_UPDATES {
+    if ![quorate_engine::monitor::UNIQUE_UPDATES, quorate_engine::panics::NO_PANICS].contains(&name) {
         text.push_str(&format!("\nExample\n  [expect]\n  {name} = \"{name}\"\n"));
     }
 }

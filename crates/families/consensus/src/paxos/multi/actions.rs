@@ -4,14 +4,10 @@ use super::message::{Batch, HeartbeatResponse, Message, Record, Slot};
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
 use crate::paxos::durable::DurableBallots;
-use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
-
-pub(super) const CHECKS: &[ActionCheck<MultiPaxos>] =
-    &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
+use quorate::prelude::*;
 
 #[derive(Clone, Default)]
-struct OnDisk {
+pub(super) struct OnDisk {
     ballots: DurableBallots,
     /// The highest round in which the server has campaigned.
     attempted_round: u64,
@@ -56,7 +52,7 @@ impl DurableState<MultiPaxos> for OnDisk {
     }
 }
 
-struct Claims;
+pub(super) struct Claims;
 
 impl LeaderActions<MultiPaxos> for Claims {
     fn claim_of_message(_: &Options, message: &Message) -> Option<LeaderClaim> {

@@ -90,7 +90,7 @@ impl MultiPaxos {
     /// Applies a command, unless an earlier slot held the same command, and replies to the client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if !self.machine.has_applied(command.operation) {
-            self.machine.apply(ctx, command, UPDATE_ORIGIN);
+            self.machine.execute(ctx, command, UPDATE_ORIGIN);
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.pending_operations.remove(&command.operation);

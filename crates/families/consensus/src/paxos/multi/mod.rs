@@ -30,26 +30,15 @@ mod state;
 
 use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
-use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::paxos::quorums::{self};
 use crate::tuning::{self, NETWORK_AND_DISKS};
 use crate::{PROGRESS, reads};
-use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
+use monitor::Rule;
 use options::Options;
-use quorate::check_info::CheckInfo;
-use quorate::history::HistoryAdapter;
-use quorate::job::{ClientOperation, Report};
 use quorate::judge::{self, history_adapter};
-use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
-use quorate::metric_info::MetricInfo;
-use quorate::options::OptionRules;
 use quorate::options::conditions::above;
-use quorate::prelude::{LeaderQuorum, Tuning};
-use quorate::registry::Protocol;
-use quorate::run_view::RunView;
-use quorate_engine::setup::Setup;
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 use quorate_harness::objects::KeyValue;
 use server::MultiPaxos;
 
@@ -66,29 +55,7 @@ impl Declaration for MultiPaxos {
     /// Empty, because the option `object` determines which consistency checks apply. `report` runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(AGREEMENT, "one value is chosen per slot, and no node learns a different one"),
-        CheckInfo::new(VALIDITY, "every chosen value is a client's command or a no-op, and was proposed"),
-        CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
-        CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per slot and ballot"),
-        CheckInfo::new(
-            STATE_MACHINE_SAFETY,
-            "all state machines agree after each slot, and every snapshot matches the state at its last slot",
-        ),
-        CheckInfo::new(BALLOT_MONOTONE, "a server uses a higher ballot each time it campaigns, even after a restart"),
-        // Checks of the client history.
-        judge::LINEARIZABLE,
-        judge::SESSION_GUARANTEES,
-        judge::STRICT_SERIALIZABLE,
-        judge::MUTUAL_EXCLUSION,
-        judge::FENCING_TOKENS,
-        judge::READS_WERE_WRITTEN,
-    ];
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Records, &["promise-monotone"]),
-        (Cases::Facts(&["candidate"]), &["ballot-monotone"]),
-        (Cases::Facts(&["elected"]), &["leader-actions"]),
-    ];
+    const CHECKS: &'static [CheckInfo] = judge::CONSISTENCY_CHECKS;
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -145,6 +112,6 @@ impl Declaration for MultiPaxos {
     }
 
     fn needs_past(check: &str) -> bool {
-        !super::initial::CHECKS_WITHOUT_PAST.contains(&check) && check != monitor::STATE_MACHINE_SAFETY
+        !super::initial::CHECKS_WITHOUT_PAST.contains(&check) && check != Rule::StateMachineSafety.name()
     }
 }

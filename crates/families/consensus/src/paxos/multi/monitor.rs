@@ -10,10 +10,7 @@ use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, P
 use crate::paxos::quorums::Quorums;
 use crate::{CheckResult, ensure};
 use quorate::dense_map::DenseMap;
-use quorate_derive::Fact;
-use quorate_engine::collections::ChunkMap;
-use quorate_engine::setup::Setup;
-use quorate_engine::{Monitor, NodeId};
+use quorate::prelude::*;
 
 /// The `scope` of every [`ProtocolStep`]: a Multi-Paxos promise covers all slots.
 pub(super) const WHOLE_LOG: u64 = 0;
@@ -47,11 +44,32 @@ pub enum Fact {
     DiskLost,
 }
 
-/// All servers have the same state after each slot, and every snapshot matches the state at its last slot.
-pub const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
-
-/// Each time a server campaigns, it uses a higher ballot than before, even after a restart ("Paxos made simple", §2.5).
-pub const BALLOT_MONOTONE: &str = "ballot-monotone";
+#[derive(Clone, Copy, Checks)]
+#[checks(of = MultiPaxos)]
+pub enum Rule {
+    /// One value is chosen per slot, and no node learns a different one.
+    #[check(monitor, name = AGREEMENT)]
+    Agreement,
+    /// Every chosen value is a client's command or a no-op, and was proposed.
+    #[check(monitor, name = VALIDITY)]
+    Validity,
+    /// An acceptor's promise never decreases, not even after a restart.
+    #[check(monitor, name = PROMISE_MONOTONE, cases = Records)]
+    PromiseMonotone,
+    /// At most one value is proposed per slot and ballot.
+    #[check(monitor, name = ONE_VALUE_PER_BALLOT)]
+    OneValuePerBallot,
+    /// All state machines agree after each slot, and every snapshot matches the state at its last slot.
+    #[check(monitor)]
+    StateMachineSafety,
+    /// A server uses a higher ballot each time it campaigns, even after a restart.
+    #[check(monitor, facts = [Fact::Candidate])]
+    BallotMonotone,
+    #[check(durable_state = super::actions::OnDisk)]
+    DurablePromises,
+    #[check(leader_actions = super::actions::Claims, facts = [Fact::Elected])]
+    LeaderActions,
+}
 
 /// The Multi-Paxos monitor, which adds state machine safety and ballot monotonicity to the properties of [`ConsensusMonitor`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -70,9 +88,6 @@ impl Invariants {
 }
 
 impl Monitor<MultiPaxos> for Invariants {
-    const PROPERTIES: &'static [&'static str] =
-        &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY, BALLOT_MONOTONE];
-
     fn start(&mut self, run: &Setup) {
         self.consensus.begin(run, Instances::Slots, |_, value| super::state::value(value).digest());
     }
@@ -81,7 +96,7 @@ impl Monitor<MultiPaxos> for Invariants {
         match *fact {
             Fact::Step(ref step) => self.consensus.check_step(options.nodes, node, step),
             Fact::Applied { slot, digest } | Fact::Snapshot { slot, digest } | Fact::Installed { slot, digest } => {
-                ensure(STATE_MACHINE_SAFETY, *self.digest_by_slot.get_or_insert_with(slot, || digest) == digest, || {
+                ensure(Rule::StateMachineSafety, *self.digest_by_slot.get_or_insert_with(slot, || digest) == digest, || {
                     format!("after slot {slot}, the state of {node} differs from that of the first server to reach that slot")
                 })
             }
@@ -99,7 +114,7 @@ impl Invariants {
 
     fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> CheckResult {
         let Some(previous) = self.last_campaign_ballots.insert(node, ballot) else { return Ok(()) };
-        ensure(BALLOT_MONOTONE, ballot > previous, || {
+        ensure(Rule::BallotMonotone, ballot > previous, || {
             format!("{node} campaigns in ballot {ballot} after campaigning in ballot {previous}")
         })
     }
@@ -117,6 +132,6 @@ mod tests {
             monitor.check_candidate(NodeId(node), ballot).err().map(|violation| violation.property)
         };
         assert_eq!([violated_property(0, 1), violated_property(1, 1), violated_property(0, 3)], [None; 3]);
-        assert_eq!([violated_property(0, 3), violated_property(1, 2)], [Some(BALLOT_MONOTONE), None]);
+        assert_eq!([violated_property(0, 3), violated_property(1, 2)], [Some(Rule::BallotMonotone.name()), None]);
     }
 }

@@ -1,6 +1,7 @@
 //! Builds the report of a Multi-Paxos run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
-use super::monitor::{Fact, STATE_MACHINE_SAFETY};
+use super::monitor::Fact;
+use super::monitor::Rule;
 use super::server::MultiPaxos;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, VALIDITY};
 use quorate::endings::{counted, describe_leftovers, report_ending, with_exception};
@@ -23,7 +24,7 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
-    for check in [AGREEMENT, VALIDITY, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY] {
+    for check in [AGREEMENT, VALIDITY, ONE_VALUE_PER_BALLOT, Rule::StateMachineSafety.name()] {
         report.revise(check, |finding| finding.with_cases(run.monitor.applied_count()));
     }
     report.metrics.extend(measure(run, report, election_count, chosen_count));

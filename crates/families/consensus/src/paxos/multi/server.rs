@@ -13,17 +13,12 @@ use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
 use crate::round_trips::RoundTrips;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Machine, Request, Response};
+use quorate::prelude::*;
 use quorate::retransmission::RepeatedRequest;
 use quorate::retransmission::reordering::ReorderWindow;
-use quorate_engine::ActionCheck;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::disk::Retention;
-use quorate_engine::state::{InitialError, State, StateVariable};
-use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
@@ -115,7 +110,7 @@ impl Actor for MultiPaxos {
     type Response = Response;
     type Monitor = Invariants;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = super::monitor::Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::state::VARIABLES;
 

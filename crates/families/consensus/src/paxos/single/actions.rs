@@ -4,17 +4,13 @@ use super::message::{Message, Record};
 use super::node::Paxos;
 use super::options::Options;
 use crate::paxos::durable::DurableBallots;
-use quorate_engine::NodeId;
-use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult};
-use quorate_engine::collections::ChunkMap;
-
-pub(super) const CHECKS: &[ActionCheck<Paxos>] = &[ActionCheck::durable_promises::<OnDisk>()];
+use quorate::prelude::*;
 
 /// Each key has an acceptor of its own, with this one instance.
 const INSTANCE: u64 = 0;
 
 #[derive(Clone, Default)]
-struct OnDisk {
+pub(super) struct OnDisk {
     by_key: ChunkMap<u32, DurableBallots>,
 }
 

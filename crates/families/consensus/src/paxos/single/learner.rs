@@ -25,7 +25,7 @@ impl Paxos {
         }
         self.open_decisions.answered(ctx, self.me, key);
         self.learned_keys.push((record_number, key));
-        self.machine.apply(ctx, &command, UPDATE_ORIGIN);
+        self.machine.execute(ctx, &command, UPDATE_ORIGIN);
         self.chosen_values.insert(key, command);
         ctx.report_digest(self.machine.digest());
         for (operation, request) in self.waiting_clients.remove(&key).into_iter().flatten() {

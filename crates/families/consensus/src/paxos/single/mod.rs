@@ -22,27 +22,17 @@ mod proposer;
 mod report;
 mod state;
 
-use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use super::quorums::{self};
 use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
 use node::Paxos;
 use options::Options;
 use quorate::candidate_backoff::declare_candidate_backoff;
-use quorate::check_info::CheckInfo;
-use quorate::job::{ClientOperation, Report};
-use quorate::judge::{Cases, CasesOfChecks, LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
-use quorate::metric_info::MetricInfo;
-use quorate::mistakes::Variant;
 use quorate::objects::unsupported_message;
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::prelude::Tuning;
-use quorate::registry::Protocol;
+use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
-use quorate::run_view::RunView;
-use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Paxos>();
@@ -60,18 +50,6 @@ impl Declaration for Paxos {
     const CONVERGES: bool = true;
     /// All but the last, which concerns the elections of Multi-Paxos.
     const VARIANTS: &'static [Variant] = <Options as quorate::options::Options>::VARIANTS.split_last().expect("a mistake").1;
-    const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(AGREEMENT, "one value is chosen per key, and no node learns a different one"),
-        CheckInfo::new(VALIDITY, "every chosen value was submitted by a client and proposed"),
-        CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
-        CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per key and ballot"),
-        LINEARIZABLE,
-        READS_WERE_WRITTEN,
-    ];
-    const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["decided"]), &["agreement", "validity"]),
-        (Cases::Facts(&["began"]), &["promise-monotone", "one-value-per-ballot"]),
-    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",

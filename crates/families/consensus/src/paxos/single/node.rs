@@ -9,16 +9,10 @@ use crate::paxos::initial::Instances;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
-use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
-use quorate::retransmission::Resends;
-use quorate_derive::Fact;
-use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::setup::Setup;
-use quorate_engine::state::{InitialError, State, StateVariable};
-use quorate_engine::{ActionCheck, Actor, Context, Monitor, NodeId, OpId, PropertyViolation, StateSummary, Wire};
+use quorate::prelude::*;
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
@@ -89,9 +83,30 @@ pub enum Fact {
     DiskLost,
 }
 
-impl Monitor<Paxos> for ConsensusMonitor {
-    const PROPERTIES: &'static [&'static str] = &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT];
+#[derive(Clone, Copy, Checks)]
+#[checks(of = Paxos)]
+enum Rule {
+    /// One value is chosen per key, and no node learns a different one.
+    #[check(monitor, name = AGREEMENT, facts = [Fact::Decided])]
+    Agreement,
+    /// Every chosen value was submitted by a client and proposed.
+    #[check(monitor, name = VALIDITY, facts = [Fact::Decided])]
+    Validity,
+    /// An acceptor's promise never decreases, not even after a restart.
+    #[check(monitor, name = PROMISE_MONOTONE, facts = [Fact::BallotStarted])]
+    PromiseMonotone,
+    /// At most one value is proposed per key and ballot.
+    #[check(monitor, name = ONE_VALUE_PER_BALLOT, facts = [Fact::BallotStarted])]
+    OneValuePerBallot,
+    #[check(report, shared = quorate::judge::LINEARIZABLE)]
+    Linearizable,
+    #[check(report, shared = quorate::judge::READS_WERE_WRITTEN)]
+    Written,
+    #[check(durable_state = super::actions::OnDisk)]
+    DurablePromises,
+}
 
+impl Monitor<Paxos> for ConsensusMonitor {
     fn start(&mut self, run: &Setup) {
         self.begin(run, Instances::Keys, |key, value| Some(super::state::command(key, value).wire_digest()));
     }
@@ -114,7 +129,7 @@ impl Actor for Paxos {
     type Response = Response;
     type Monitor = ConsensusMonitor;
 
-    const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const RULES: Rules<Self> = Rule::ALL;
     const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::state::VARIABLES;
 
@@ -184,7 +199,7 @@ impl Actor for Paxos {
                 Record::Chosen(key, command) => {
                     self.chosen_values.insert(*key, command.clone());
                     self.learned_keys.push((record_number, *key));
-                    self.machine.apply(ctx, command, UPDATE_ORIGIN);
+                    self.machine.execute(ctx, command, UPDATE_ORIGIN);
                 }
             }
         }

@@ -6,7 +6,8 @@ use crate::raft::config::{Configuration, Server};
 use crate::raft::leader::SendState;
 use crate::raft::log::{Entries, Entry, Index, Payload, Position, Term};
 use crate::raft::message::{Append, AppendReason, AppendResult, Message, Record, Timer, Vote};
-use crate::raft::monitor::{Fact, MAJORITY_ON_DISK};
+use crate::raft::monitor::Fact;
+use crate::raft::monitor::Rule;
 use crate::raft::options::{self, Membership, Mistake, Options};
 use crate::raft::server::{Raft, Role};
 use quorate::job::{Job, ReportDetail};
@@ -331,9 +332,9 @@ impl Cluster {
         self.bench.facts().filter(|(node, fact)| matches(id_of(*node), fact)).count()
     }
 
-    /// Checks the safety properties (Raft paper, figure 3). Ignores `MAJORITY_ON_DISK`, as injected votes are never persisted.
+    /// Checks the safety properties (Raft paper, figure 3). Ignores `majority-on-disk`, as injected votes are never persisted.
     pub(super) fn check_invariants(&self) -> CaseResult<()> {
-        let violation = self.bench.violations().iter().find(|violation| violation.broken.property != MAJORITY_ON_DISK.name);
+        let violation = self.bench.violations().iter().find(|violation| violation.broken.property != Rule::MajorityOnDisk.name());
         violation.map_or(Ok(()), |violation| Err(format!("invariant violated: {violation:?}")))
     }
 }

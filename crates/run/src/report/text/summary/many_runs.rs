@@ -22,6 +22,7 @@ use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{IN_THE_FIRST, VerdictStatus};
 use quorate_scenario::metrics::{Unit, headlines};
 use quorate_scenario::numbers;
+use std::cmp::Reverse;
 
 const EXPECTATIONS_MAX: usize = 7;
 const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
@@ -118,10 +119,10 @@ impl RunSummary<'_> {
         self.overview_beside(&parts).with_worst_part(&parts, |name| self.summary_of(name).map(|summary| summary.p50))
     }
 
-    /// The first seed that violates the check with which the report begins.
-    pub fn seed_of_headline(&self) -> Option<u64> {
+    /// The check with which the report begins, and the first seed that violates it.
+    pub fn headline_violation(&self) -> Option<(&'static str, u64)> {
         let name = self.causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
-        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
+        Some((name, self.checks.iter().find(|check| check.name == name)?.first_failed_seed?))
     }
 
     /// Bounds the probability that a check fails, for those that never did.
@@ -224,20 +225,21 @@ impl RunSummary<'_> {
         (!clauses.is_empty()).then(|| format!("In the mean run, {}.", quorate_check::wording::join_with_and(&clauses)))
     }
 
-    /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is
+    /// Returns the checks that caused the verdict, the most frequent first. Expectations have their own section, so they are returned only if no check is
     /// responsible.
     fn causes(&self) -> Vec<Cause> {
         if self.verdict == VerdictStatus::Held {
             return Vec::new();
         }
         let mut checks: Vec<_> = self.checks.iter().filter(|check| check.standing == self.verdict).collect();
-        checks.compact_sort_by_key(|check| (check.is_unreached(), check.name == "converges"));
+        let run_count = |check: &CheckSummary| if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided };
+        checks.compact_sort_by_key(|check| (check.is_unreached(), Reverse(run_count(check)), check.name == "converges"));
         let finding = |check: &CheckSummary| {
             if check.is_unreached() {
                 let problem = format!("no run reaches {}", check.name);
                 return Cause::new(Some(check.name), problem, check.evidence.clone());
             }
-            let runs = format_count(if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided });
+            let runs = format_count(run_count(check));
             let judged_runs = format_count(self.seeds - check.not_judged);
             let problem = format!("{} {} in {runs} of {judged_runs} runs", check.name, describe_status(self.verdict));
             let seed = check.first_failed_seed.map_or_else(|| IN_THE_FIRST.to_string(), |seed| format!("seed {seed}: "));

@@ -175,7 +175,7 @@ fn count_further(count: usize, verdict: VerdictStatus) -> String {
     count_with_noun(count as u64, if verdict == VerdictStatus::Undecided { "more undecided result" } else { "more failure" })
 }
 
-/// Formats the evidence: in detail for the first finding, briefly for the next few.
+/// Formats the evidence: in detail for the first finding, briefly for the next few. Further checks are only named.
 fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
     let Some((first, further_findings)) = findings.split_first() else { return String::new() };
     let mut text = String::new();
@@ -218,10 +218,11 @@ fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
         };
         text += &paragraph("  - ", &abridge(&content, FURTHER_EVIDENCE_CHARS_MAX));
     }
-    match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
-        0 => text,
-        more => text + &format!("  - and {}\n", count_further(more, verdict)),
-    }
+    let rest = further_findings.get(FURTHER_FAILURES_MAX..).unwrap_or_default();
+    let (checks, expectations): (Vec<&Cause>, Vec<&Cause>) = rest.iter().partition(|finding| finding.check.is_some());
+    text.extend(checks.iter().map(|finding| paragraph("  - ", &finding.problem)));
+    text.extend((!expectations.is_empty()).then(|| format!("  - and {}\n", count_further(expectations.len(), verdict))));
+    text
 }
 
 /// Keeps the end of a stream. Earlier lines about an error displace some of it, since a test runner ends with its statistics.

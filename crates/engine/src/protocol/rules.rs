@@ -1,0 +1,66 @@
+//! The checks of a protocol, as `#[derive(Checks)]` declares them.
+
+#![warn(missing_docs)]
+
+use crate::protocol::actions::ActionCheck;
+use crate::protocol::actor::Actor;
+use crate::protocol::monitor::Monitor;
+use std::any::Any;
+
+/// The name and description of a check.
+#[derive(Clone, Copy, Debug)]
+pub struct CheckInfo {
+    /// The name in expectations and reports.
+    pub name: &'static str,
+    /// The property that the check verifies.
+    pub summary: &'static str,
+}
+
+impl CheckInfo {
+    /// Declares a check. `summary` states the property, such as `no id is issued twice`.
+    pub const fn new(name: &'static str, summary: &'static str) -> CheckInfo {
+        CheckInfo { name, summary }
+    }
+}
+
+/// An enum that derives `Checks`, with one variant for each check of the protocol `A`.
+pub trait Checks<A: Actor> {
+    /// The value for [`Actor::RULES`].
+    const ALL: Rules<A>;
+}
+
+/// The checks of a protocol, each with its judge. Only `#[derive(Checks)]` builds this.
+pub struct Rules<A: Actor> {
+    /// The name of the enum.
+    #[doc(hidden)]
+    pub source: &'static str,
+    /// The checks that the monitor judges, or the end of the run.
+    #[doc(hidden)]
+    pub checks: &'static [CheckInfo],
+    #[doc(hidden)]
+    pub monitored: &'static [&'static str],
+    #[doc(hidden)]
+    pub actions: &'static [ActionCheck<A>],
+    #[doc(hidden)]
+    pub timed: &'static [&'static str],
+    /// How to judge a finished run. The type belongs to the harness, which this crate cannot name.
+    #[doc(hidden)]
+    pub judging: &'static dyn Any,
+}
+
+impl<A: Actor> Rules<A> {
+    pub(crate) const NONE: Rules<A> = Rules { source: "", checks: &[], monitored: &[], actions: &[], timed: &[], judging: &() };
+}
+
+/// All checks of a protocol's messages and replies.
+pub fn action_checks<A: Actor>() -> impl Iterator<Item = &'static ActionCheck<A>> {
+    A::RULES.actions.iter().chain(A::ACTION_CHECKS)
+}
+
+/// All checks that a protocol's monitor judges.
+pub fn monitored_checks<A: Actor>() -> Vec<&'static str> {
+    let mut checks = A::RULES.monitored.to_vec();
+    // A monitor that several protocols share may list the same checks.
+    checks.extend(A::Monitor::PROPERTIES.iter().filter(|check| !A::RULES.monitored.contains(check)));
+    checks
+}
