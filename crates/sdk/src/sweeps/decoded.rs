@@ -8,30 +8,35 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 /// A comparison of cases moves back and forth between the parts that hold them.
 const PARTS_KEPT_MAX: usize = 4;
 
-/// The parts that were used last, the latest at the end.
-#[derive(Default)]
-pub(super) struct RecentParts(Mutex<Vec<Arc<DecodedPart>>>);
+/// The parts that were used last, with their indices. The latest is at the end.
+pub(super) struct RecentParts<P = DecodedPart>(Mutex<Vec<(u64, Arc<P>)>>);
 
-impl RecentParts {
+impl<P> Default for RecentParts<P> {
+    fn default() -> RecentParts<P> {
+        RecentParts(Mutex::default())
+    }
+}
+
+impl<P> RecentParts<P> {
     /// Calls `read` unless the part is among the recent ones.
-    pub(super) fn get<E>(&self, index: u64, read: impl FnOnce() -> Result<DecodedPart, E>) -> Result<Arc<DecodedPart>, E> {
+    pub(super) fn get<E>(&self, index: u64, read: impl FnOnce() -> Result<P, E>) -> Result<Arc<P>, E> {
         let mut parts = self.lock();
-        let part = match parts.iter().position(|part| part.index == index) {
-            Some(position) => parts.remove(position),
+        let part = match parts.iter().position(|(known, _)| *known == index) {
+            Some(position) => parts.remove(position).1,
             None => Arc::new(read()?),
         };
         if parts.len() == PARTS_KEPT_MAX {
             parts.remove(0);
         }
-        parts.push(part.clone());
+        parts.push((index, part.clone()));
         Ok(part)
     }
 
     pub(super) fn forget(&self, index: u64) {
-        self.lock().retain(|part| part.index != index);
+        self.lock().retain(|(known, _)| *known != index);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<Arc<DecodedPart>>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<(u64, Arc<P>)>> {
         // A panic leaves the list valid.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -98,5 +103,27 @@ impl DecodedPart {
     fn positions(&self, rows: &Range<u64>) -> Range<usize> {
         assert!(self.rows.start <= rows.start && rows.end <= self.rows.end, "the rows {rows:?} are not within {:?}", self.rows);
         (rows.start - self.rows.start) as usize..(rows.end - self.rows.start) as usize
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn comparisons_of_distant_points_read_each_part_once() {
+        let (parts, mut reads) = (RecentParts::default(), Vec::new());
+        for point in 0..100 {
+            for index in [point / 10, 10 + point / 10] {
+                let read = || {
+                    reads.push(index);
+                    Ok::<u64, ()>(index)
+                };
+                assert_eq!(parts.get(index, read).as_deref(), Ok(&index));
+            }
+            assert!(parts.lock().len() <= PARTS_KEPT_MAX);
+        }
+        reads.sort_unstable();
+        assert_eq!(reads, Vec::from_iter(0..20));
     }
 }
