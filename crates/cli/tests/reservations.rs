@@ -113,9 +113,12 @@ network.latency.uniform = ['2ms', '20ms']
 faults = [{ when = { sent = 'vote' }, for = '1ms', crash = 'there' }]
 expect.one = 'election-safety'";
     let folder = TestFolder::with("q.toml", scenario);
-    for line in ["check q.toml", "run q.toml", "run q.toml --seeds 2"] {
+    for line in ["check q.toml", "run q.toml"] {
         assert_contains(&folder.run(&words(line)).stdout, &["--property election-safety"]);
     }
+    // Of several seeds, the most frequent failure comes first.
+    let many = folder.run(&words("run q.toml --seeds 2")).stdout;
+    assert_contains(&many, &["(1 to 2): majority-on-disk is violated in 2 of 2 runs", "--property majority-on-disk"]);
 }
 
 #[test]
