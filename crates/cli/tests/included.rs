@@ -71,11 +71,9 @@ fn unreadable_included_files_are_reported_where_they_are_named() {
 #[test]
 fn errors_in_included_files_show_their_line() {
     let folder = folder_with_scenario();
-    folder.write("in/samples.txt", "# measured\n5ms\n  6 # and no unit\n");
-    let messages = [
-        "in/samples.txt:3:3: error: network.latency.empirical.file: \"6\" has no unit",
-        "    3 |   6 # and no unit\n      |   ^ here",
-    ];
+    folder.write("in/samples.txt", "# measured\n5ms\n  6\n");
+    let messages =
+        ["in/samples.txt:3:3: error: network.latency.empirical.file: \"6\" has no unit", "    3 |   6\n      |   ^ here"];
     assert_rejected(&folder, &["in/small.toml"], &messages);
 }
 

@@ -77,6 +77,10 @@ fn a_cell_keeps_its_signs() {
             "3 rows over 2s, 1/s; operations from the clients' mix; 3 distinct keys",
         ),
         (TRACE, "", "time,key\n1,a\n#2,b\n3,c\n", "2 rows over 2s"),
+        (SAMPLES, "unit = 'ms'", ",0\n0,12.5\n1,40.0\n", "2 rows, one-way: 12.5ms to 40ms"),
+        (SAMPLES, "", "run,latency_ms\n1,100\n2,102\nStandard deviation,1.41\n", "2 rows, one-way: 100ms to 102ms"),
+        (SAMPLES, "", "latency\n0 days 00:00:00.012500\n", "1 row, one-way: 12.5ms"),
+        (TRACE, "", "time,key\n0 days 00:00:01,a\n0 days 00:00:03.5,b\n", "2 rows over 2.5s"),
         (TRACE, "", "#,time,key\n1,5,a\n2,7,b\n", "uses time, key; ignores #"),
         (TRACE, "", "# time, object\n5, a\n7, b\n", "uses time, object as key"),
         (TRACE, "", "time,key,op\n1,3\" pipe,set\n2, \"a, b\",get\n", "1 read, 1 update; 2 distinct keys"),
@@ -136,9 +140,15 @@ fn only_the_replies_of_ping_are_samples() {
     let reply = |number: u32, time: &str| format!("64 bytes from 192.0.2.1: icmp_seq={number} ttl=64 time={time} ms\n");
     let jump = "ping: Warning: time of day goes back (-90us), taking countermeasures\n";
     let script = "Reply from 192.0.2.1: time=8ms\nRequest timed out time=0ms\n";
-    let cases: [(Vec<u8>, Value, &str); 5] = [
+    let cases: [(Vec<u8>, Value, &str); 7] = [
         (format!("{jump}{}{}", reply(1, "0.000"), reply(2, "8.0")).into(), json!(["4ms"]), "the clock went back"),
         (format!("{}{jump}{}", reply(1, "0.000"), reply(2, "8.0")).into(), json!(["0s", "4ms"]), ""),
+        (
+            b"a : [0], 64 bytes, 8.0 ms (8.0 avg, 0% loss)\na : [1], timed out (8.0 avg, 50% loss)\n".into(),
+            json!(["4ms"]),
+            "lost 1 of 2",
+        ),
+        (b"Reply from 192.0.2.1: 8.00ms\n".into(), json!(["4ms"]), ""),
         (script.repeat(2).into(), json!(["4ms", "4ms"]), "ping lost 2 of 4 packets"),
         (b"R\x82ponse de 192.0.2.1\xff: octets=32 temps=8 ms TTL=64\r\n".into(), json!(["4ms"]), ""),
         (b"\x8e\xe2 192.0.2.1: \xa1\xa0\xa9\xe2=32 \xa2\xe0\xa5\xac\xef=8\xac\xe1 TTL=64\r\n".into(), json!(["4ms"]), ""),

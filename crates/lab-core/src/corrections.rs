@@ -236,7 +236,7 @@ const CORRECTIONS: &[Correction] = &[
     },
     Correction {
         name: "data-files",
-        text: "a table's separator is the one that gives its columns, and a lost or backdated ping is no sample",
+        text: "a table's separator is the one that gives its columns, and no lost ping, header or statistic is a sample",
         after: LAST_GUESSING_VERSION,
         can_cause: |plan, change| change == Change::Run && !plan.data_files.0.is_empty(),
     },

@@ -2,6 +2,7 @@
 //! unit, as in `12.5ms`, or a header such as `latency_ms` or the key `unit` states it.
 
 use super::INCLUDED_BYTES_MAX;
+use super::cells::dates::parse_span;
 use super::cells::latencies::{find_latencies, header_unit, names_latency, names_round_trips};
 use super::cells::numbers::{self, NumberFormat, is_missing, starts_like_number, time_unit};
 use super::cells::records::{Records, cell_at, is_json, summary_warning};
@@ -213,6 +214,10 @@ fn two_columns_warning(samples: &[Cell<'_>], has_header: bool) -> Option<Diagnos
 
 /// Parses one sample. `unit` is that of plain numbers.
 fn parse_sample(cell: &str, unit: Option<&str>, format: &NumberFormat) -> Result<Nanos, String> {
+    // pandas writes `0 days 00:00:00.012500`.
+    if let Some(span) = cell.contains(" days ").then(|| parse_span(cell)).flatten() {
+        return Ok(span);
+    }
     let plain = format.normalize(cell);
     numbers::parse_duration_in(&plain, unit).unwrap_or_else(|| match unit {
         Some(unit) => Err(format!("expected a number in {unit}, found {}", quoted(cell))),

@@ -228,6 +228,7 @@ impl Choices {
             role.measure != Measure::Text && self.is_chosen(position) || row.iter().any(|cell| role.is_named_by(cell.text))
         };
         records.is_log()
+            || records.starts_with_column_numbers()
             || self.choices.iter().any(|(choice, _)| matches!(choice, Choice::Column(ColumnChoice::Name(_))))
             || !row.iter().any(|cell| starts_like_number(cell.text)) && self.roles.iter().enumerate().any(speaks_for_header)
             || may_guess && !self.has_numbers() && records.starts_with_names()

@@ -184,7 +184,7 @@ pub(crate) fn is_time_of_day(text: &str) -> bool {
 /// Parses `1:30:00`, `1h 30m`, `PT90M`, or `2 days 01:30:00` as pandas writes it. `1:30` may be hours or minutes, and `5m` may be
 /// meant as milliseconds, so both are refused.
 #[inline(never)]
-pub(super) fn parse_span(text: &str) -> Option<Nanos> {
+pub(crate) fn parse_span(text: &str) -> Option<Nanos> {
     let text = text.to_lowercase();
     if text.strip_suffix('m').is_some_and(|number| number.trim_end().parse::<f64>().is_ok()) {
         return None;

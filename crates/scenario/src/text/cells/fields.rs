@@ -85,7 +85,8 @@ impl<'a> Field<'a> {
             return Ok(date);
         }
         self.clock.unit = self.clock.unit.or_else(|| unit_of_clock(cell.text));
-        let time = self.parse_number(&cell, self.clock.unit).map_err(|error| {
+        let span = || parse_span(cell.text).filter(|_| !is_time_of_day(cell.text));
+        let time = self.parse_number(&cell, self.clock.unit).or_else(|error| span().ok_or(error)).map_err(|error| {
             let advice = "put a date such as 2023-11-16 and a time of day such as 18:15:46.68 in one cell, or side by side";
             match is_time_of_day(cell.text) || !numbers::is_digits(cell.text) && is_day(cell.text) {
                 true => cell.diagnostic(format!("{} is only a part of the time; {advice}", quoted(cell.text))),

@@ -238,6 +238,8 @@ pub(crate) fn parse_scaled(number: &str, unit: u64) -> Option<u64> {
 pub fn expand_exponent(number: &str) -> Option<String> {
     let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
     let exponent: i32 = exponent.parse().ok().filter(|exponent| (-30..=30).contains(exponent))?;
+    // networkx writes `5.E-05`.
+    let mantissa = mantissa.strip_suffix('.').filter(|_| mantissa.len() < number.len()).unwrap_or(mantissa);
     let (sign, unsigned) = mantissa.split_at(usize::from(mantissa.starts_with('-')));
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
     if !is_digits(whole) || !is_digits(fraction) {
@@ -263,6 +265,7 @@ mod tests {
             ("12.5", "ms", 12_500_000),
             ("0.9 ms", "s", 900_000),
             ("8.5e-05", "s", 85_000),
+            ("5.E-05", "s", 50_000),
             ("1.25E+1", "us", 12_500),
             ("0.00012345678901234567", "s", 123_456),
             ("0", "ns", 0),

@@ -30,7 +30,8 @@ pub(crate) fn read_round_trips<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>
 /// Whether `ping` has written the text.
 pub(crate) fn is_output(text: &str) -> bool {
     let has_source = |line: &str| is_from_host(line) || line.contains("seq=") || line.contains(" from ");
-    lines_of(text).any(|line| line.contains(['=', '<']) && has_source(line) && find_round_trip(line).is_some())
+    let is_reply = |line: &str| line.contains(['=', '<']) && has_source(line) && find_round_trip(line).is_some();
+    lines_of(text).any(|line| is_reply(line) || find_unnamed_round_trip(line).is_some())
 }
 
 fn lines_of(text: &str) -> impl Iterator<Item = &str> {
@@ -125,14 +126,14 @@ impl<'a> Reader<'a> {
             self.session.unanswered.insert(number);
         } else if let Some(counts) = packet_counts(line).filter(|_| has_share) {
             self.end_session(Some(counts));
+        } else if reports_loss(line) {
+            self.session.timeout_count += 1;
         } else if let Some(percent) = lost_percent(line).filter(|percent| *percent < 100.0 && self.session.reply_count > 0) {
             let received = self.session.reply_count;
             self.end_session(Some(((received as f64 * 100.0 / (100.0 - percent)).round() as u64, received)));
         } else if lowercase.starts_with("ping ") && !lowercase.contains("statisti") || lowercase.starts_with("pinging ") {
             self.end_session(None);
             self.session.has_start = true;
-        } else if reports_loss(line) {
-            self.session.timeout_count += 1;
         } else if self.session.reply_count > 0 && !line.trim().is_empty() {
             self.session.unknown.push((line, self.session.reply_count));
         }
@@ -201,7 +202,7 @@ fn is_from_host(line: &str) -> bool {
 fn find_round_trip(line: &str) -> Option<(&str, bool)> {
     let is_reply = is_from_host(line);
     let units = if is_reply { &MILLISECONDS[..] } else { &MILLISECONDS[..1] };
-    line.match_indices(['=', '<']).find_map(|(offset, sign)| {
+    let named = line.match_indices(['=', '<']).find_map(|(offset, sign)| {
         let value = &line[offset + 1..];
         let rest = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
         let name = if is_reply { line[..offset].trim_end() } else { &line[..offset] };
@@ -211,7 +212,15 @@ fn find_round_trip(line: &str) -> Option<(&str, bool)> {
         let has_unit = is_unreadable || units.iter().any(|unit| rest.trim_start().starts_with(unit));
         let is_time = name.ends_with(|c: char| c.is_alphabetic() || !c.is_ascii()) && rest.len() < value.len() && has_unit;
         is_time.then(|| (&value[..value.len() - rest.len()], sign == "<"))
-    })
+    });
+    named.or_else(|| Some((find_unnamed_round_trip(line)?, false)))
+}
+
+/// Finds the number in `a : [0], 64 bytes, 4.1 ms (…)` of fping, or in `Reply from 192.0.2.1: 4.1ms` of psping.
+fn find_unnamed_round_trip(line: &str) -> Option<&str> {
+    let of_psping = || line.rsplit_once(": ").filter(|(before, _)| before.contains(" from "));
+    let (_, rest) = line.split_once(" bytes, ").filter(|(before, _)| before.contains(" : [")).or_else(of_psping)?;
+    Some(rest.split_once("ms")?.0.trim_end()).filter(|number| number.parse::<f64>().is_ok())
 }
 
 /// Reads `icmp_seq=5`, `seq=5` or `icmp_seq 5`.

@@ -3,7 +3,7 @@
 use super::comments::{Line, ambiguous_line};
 use super::dates::is_date;
 use super::grid::{Lines, Profile, first_marked};
-use super::numbers::{is_missing, is_unit, starts_like_number, words};
+use super::numbers::{is_digits, is_missing, is_unit, starts_like_number, words};
 use super::{Cell, Diagnostic, Repeated, SPACES, Sheet, cell_in, logs, trimmed};
 use crate::plan::{ColumnUsage, Skipped};
 use std::cell::Cell as Counter;
@@ -112,9 +112,17 @@ impl<'a> Records<'a> {
         rows.filter_map(move |row| row.get(index)).filter(|cell| !cell.text.is_empty())
     }
 
-    /// Whether the first row has neither numbers nor dates.
+    /// Whether the first row has neither numbers nor dates, or only the numbers of its columns.
     pub(crate) fn starts_with_names(&self) -> bool {
-        !self.first_row().iter().any(|cell| starts_like_number(cell.text) || is_date(cell.text))
+        self.starts_with_column_numbers()
+            || !self.first_row().iter().any(|cell| starts_like_number(cell.text) || is_date(cell.text))
+    }
+
+    /// pandas calls columns without a name 0, 1, and so on, and writes its index below an empty cell.
+    pub(crate) fn starts_with_column_numbers(&self) -> bool {
+        let (corner, numbers) = self.first_row().split_first().expect("a row has a cell");
+        let is_counting = !numbers.is_empty() && numbers.iter().zip(0..).all(|(cell, number)| cell.text.parse() == Ok(number));
+        corner.text.is_empty() && is_counting && is_digits(self.sample()[0].text)
     }
 
     /// The name of a column in the header. Empty if there is none.
@@ -245,9 +253,12 @@ pub(crate) fn cell_at<'a>(row: &[Cell<'a>], index: usize) -> Cell<'a> {
 /// A warning if the row holds a statistic of the others, as spreadsheets add one below a table.
 pub(crate) fn summary_warning(row: &[Cell<'_>]) -> Option<Diagnostic> {
     const LABELS: [&str; 11] = ["total", "totals", "subtotal", "sum", "average", "avg", "mean", "median", "min", "max", "count"];
-    let is_label = |word: &str| LABELS.iter().any(|label| word.eq_ignore_ascii_case(label));
+    const SPREADS: [&str; 7] = ["std", "stdev", "stddev", "deviation", "variance", "minimum", "maximum"];
+    let is_label = |word: &str| LABELS.iter().chain(&SPREADS).any(|label| word.eq_ignore_ascii_case(label));
+    let is_attribute = |word: &str| ["grand", "standard"].iter().any(|attribute| word.eq_ignore_ascii_case(attribute));
     let mut texts = row.iter().filter(|cell| cell.text.starts_with(char::is_alphabetic));
-    let label = texts.next().filter(|cell| words(cell.text).all(|word| is_label(word) || word.eq_ignore_ascii_case("grand")))?;
+    let label =
+        texts.next().filter(|cell| words(cell.text).skip_while(|word| is_attribute(word)).map(is_label).min() == Some(true))?;
     let is_first = row.iter().find(|cell| !cell.text.is_empty()) == Some(label);
     (is_first && texts.next().is_none()).then(|| label.diagnostic("this row sums up the others, and is skipped"))
 }

@@ -194,13 +194,14 @@ impl<'a> Head<'a> {
             _ if !divides_rest => rest_has_other_separator().then_some(Rank::Incidental),
             '\t' if neighbours.clone().all(are_aligned) => neighbours.next().is_none().then_some(Rank::Incidental),
             ',' if neighbours.all(are_parts_of_number) => Some(Rank::Incidental),
+            SPACES if first.iter().zip(&first[1..]).all(are_aligned) => None,
             SPACES => Some(Rank::Incidental),
             _ => Some(Rank::Certain),
         }
     }
 }
 
-/// Whether the tab between two cells stands beside another separator.
+/// Whether the white space between two cells stands beside another separator.
 fn are_aligned((left, right): (&Cell<'_>, &Cell<'_>)) -> bool {
     left.text.ends_with([',', ';', '|']) || right.text.starts_with([',', ';', '|'])
 }
@@ -292,7 +293,7 @@ impl<'a> Reading<'_, 'a> {
         let has_names = !is_title && !has_value(&self.first.cells);
         let is_full_header = has_names && width > 1 && width >= profile.usual_width() && self.rank == Rank::Certain;
         let is_above_record = has_names && next.is_some_and(|row| profile.is_record(&row.cells));
-        [!is_full_header, !is_above_record, is_title]
+        [!is_full_header, !is_full_header && !is_above_record, is_title]
     }
 
     fn records(&self) -> Records<'a> {

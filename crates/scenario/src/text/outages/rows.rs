@@ -257,5 +257,7 @@ impl<'a> Reader<'a> {
 
 fn unknown_state(cell: &Cell<'_>) -> Diagnostic {
     let word = quoted(cell.text);
-    cell.diagnostic(format!("unknown state {word}; list all states in which a node is down, as in down = [{word}]"))
+    cell.diagnostic(format!(
+        "unknown state {word}; add down = […] with all states in which a node is down, and the others mean up"
+    ))
 }

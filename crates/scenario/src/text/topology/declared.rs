@@ -2,7 +2,7 @@
 
 use super::graph::{Edge, EdgeValues, Graph};
 use super::names::Names;
-use crate::text::cells::numbers::{parse_duration_in, time_unit};
+use crate::text::cells::numbers::{parse_duration_in, time_unit, words};
 use crate::text::cells::{Cell, Diagnostic};
 use crate::units::{quoted, to_probability};
 use quorate_engine::collections::{HashMap, HashSet};
@@ -52,7 +52,7 @@ impl<'a> GraphBuilder<'a> {
         value: &Cell<'_>,
         values: &mut EdgeValues,
     ) -> Result<bool, Diagnostic> {
-        let name = key.text.to_ascii_lowercase();
+        let name = Vec::from_iter(words(key.text)).join("_").to_lowercase();
         let with_unit = name.rsplit_once('_').and_then(|(name, unit)| Some((name, Some(time_unit(unit)?))));
         let (name, unit) = with_unit.unwrap_or((&name, None));
         Ok(match name {
@@ -90,7 +90,8 @@ impl<'a> GraphBuilder<'a> {
         }
         if let Some(first) = self.unused_keys.first() {
             let names: Vec<String> = self.unused_keys.iter().map(|key| quoted(key.text)).collect();
-            let message = format!("ignored {}; only the latency and packet_loss of edges are read", names.join(", "));
+            let message =
+                format!("ignored {}; only the latency and packet_loss of edges are read, as in latency_ms", names.join(", "));
             warnings.push(first.diagnostic(message));
         }
         Ok(self.graph)

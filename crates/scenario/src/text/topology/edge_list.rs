@@ -35,6 +35,10 @@ pub(super) fn parse_graph(mut sheet: Sheet<'_>, warnings: &mut Vec<Diagnostic>) 
             );
         }
         ends.iter().try_for_each(refuse_error_value)?;
+        // networkx writes the nodes of a grid as `(0, 1)`.
+        if let Some(part) = ends.iter().find(|cell| cell.text.starts_with('(') && !cell.text.contains(')')) {
+            return Err(part.diagnostic("this name contains the separator; put names in quotes, or separate them with ;"));
+        }
         // networkx writes the attributes of each edge, even if there are none.
         let is_unused = |(index, cell): &(usize, &Cell<'_>)| *index > columns[0].max(columns[1]) && !cell.text.is_empty();
         let extra =
@@ -45,6 +49,9 @@ pub(super) fn parse_graph(mut sheet: Sheet<'_>, warnings: &mut Vec<Diagnostic>) 
     })?;
     names.refuse_strays()?;
     names.number(&mut graph);
+    if let Some(extra) = first_extra.as_ref().filter(|_| graph.edges.len() > 2 && matches!(graph.nodes[..], [0] | [0, 1])) {
+        return Err(extra.diagnostic("this seems to be an adjacency matrix; write one edge per line, such as 0 1"));
+    }
     warnings.extend(ignored_columns(&records, columns, first_extra));
     // Where nodes have names, a damaged edge looks like a title.
     let title = records.skipped().title.filter(|_| graph.has_names && !records.has_header);
@@ -65,7 +72,8 @@ fn find_ends(records: &mut Records<'_>) -> [usize; 2] {
     let has_other_form = !nodes.any(|node| names.iter().any(|name| stem(node) == stem(name)));
     let has_usual_names = named_ends(first).is_some() || is_pair_of_names(names) && has_other_form;
     let has_numbered_nodes = ends_of(records.sample(), columns).into_iter().all(|node| parse_number(node).is_some());
-    records.has_header = !has_value(first) && (has_usual_names || is_above_values || has_numbered_nodes);
+    let has_names = !has_value(first) && (has_usual_names || is_above_values || has_numbered_nodes);
+    records.has_header = has_names || records.starts_with_column_numbers();
     columns
 }
 
@@ -134,6 +142,8 @@ mod tests {
             "0 1 {'weight': 4, 'a': 2}\n1 2 {'weight': 1, 'a': 3}\n",
             "Roads, 2024\n\nSource,Target\nNew York,Los Angeles\nLos Angeles,San Diego\n",
             "a b\nb c\n",
+            ",0,1\n0,0,1\n1,1,2\n",
+            "(0, 0);(0, 1)\n(0, 1);(1, 1)\n",
             "node1 node2\nnode2 node3\n",
             "city1|city2\nOslo|Bergen\nBergen|Bodø\n",
             "person\tfriend\tsince\nAda\tBo\t2020\nBo\tCy\t2021\n",
@@ -156,6 +166,8 @@ mod tests {
             ("0 -1", 1, 3, 2, "invalid node \"-1\""),
             ("0 +1", 1, 3, 2, "invalid node \"+1\""),
             ("0 1.5", 1, 3, 3, "invalid node \"1.5\""),
+            ("(0, 0) (1, 0)\n(0, 0) (0, 1)", 1, 1, 2, "this name contains the separator"),
+            ("0,1,1\n1,0,1\n1,1,0", 1, 5, 1, "this seems to be an adjacency matrix"),
             ("2 2", 1, 1, 0, "the file has no edges"),
             ("", 1, 1, 0, "the file is empty; write one edge per line, such as 0 1"),
             ("# nothing\n", 1, 1, 0, "the file is empty"),

@@ -28,7 +28,7 @@ pub(super) fn parse_topology_file(
     if let Some(edge) = graph.edges.iter().find(|edge| edge.ends.0.max(edge.ends.1) >= node_count) {
         let node = if edge.ends.0 >= node_count { edge.ends.0 } else { edge.ends.1 };
         let hint = if graph.has_names {
-            let advice = "and call the columns of any header source and target";
+            let advice = "or else put names with spaces in quotes, and call the columns of any header source and target";
             format!("; the file names {0} nodes, so write nodes = {0}, {advice}", graph.nodes.len())
         } else if first > 0 {
             format!("; the file calls this node {}", u64::from(node) + u64::from(first))
