@@ -145,6 +145,10 @@ fn measures_read_states_and_do_not_change_the_run() {
         ("state(role, is = follower)", json!(2.0)),
         ("state(commit-index, node = leader)", json!(4.0)),
         ("state(term, at = 9s)", Value::Null),
+        ("state(term, is = 999)", json!(0.0)),
+        ("state(term, is = two)", Value::Null),
+        ("state(term.value, statistic = count)", Value::Null),
+        ("state(role, term = two, statistic = count)", Value::Null),
     ];
     let measures = Vec::from_iter(cases.iter().enumerate().map(|(index, (call, _))| format!("measures.m{index} = \"{call}\"\n")));
     let [plain, measured] = [String::new(), measures.concat()]

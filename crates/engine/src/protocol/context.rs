@@ -403,7 +403,10 @@ impl<'a, A: Actor> Context<'a, A> {
     /// # Panics
     /// If `bound` is 0.
     #[inline]
+    #[track_caller]
     pub fn choose(&mut self, bound: u64) -> u64 {
+        // Here, a panic names the caller's line.
+        assert!(bound > 0, "a choice needs at least one option");
         self.choices.choose(self.node, bound)
     }
 

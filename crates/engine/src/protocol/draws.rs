@@ -69,6 +69,7 @@ impl<A: Actor> Context<'_, A> {
     ///
     /// # Panics
     /// If the set is empty.
+    #[track_caller]
     pub fn choose_node(&mut self, nodes: &NodeSet) -> NodeId {
         nodes.nth(self.choose(nodes.len())).expect("the choice is below the number of nodes")
     }

@@ -116,11 +116,12 @@ fn events_that_never_happen_trigger_no_faults() {
 
 #[test]
 fn a_triggered_fault_that_fails_ends_the_run_at_once() {
-    // The 64 groups and the remaining node are one class too many.
-    let partition = Fault::Partition(0, Partition::Groups((0..64).map(single_node).collect()));
+    // The 64 groups, the overlap of two of them and the remaining node are one class too many.
+    let groups = (0..62).map(single_node).chain([NodeSet::range(62, 64), NodeSet::range(63, 65)]);
+    let partition = Fault::Partition(0, Partition::Groups(groups.collect()));
     let fault = ScheduledFault { trigger: Some(trigger(TriggerEvent::Fact("counted"), Some(100), 0)), ..fault_at(0, partition) };
-    let mut simulation = Simulation::<Counter, Ledger>::new(&cluster_setup(65, vec![fault]), &DEFAULT_OPTIONS, Vec::new());
-    let Err(RunError::PartitionClasses { at, classes: 65 }) = simulation.run() else { panic!("the partition must be rejected") };
-    let until_failure = run_checked(&Setup { duration: at.0 + 1, ..cluster_setup(65, Vec::new()) }, DEFAULT_OPTIONS);
+    let mut simulation = Simulation::<Counter, Ledger>::new(&cluster_setup(66, vec![fault]), &DEFAULT_OPTIONS, Vec::new());
+    let Err(RunError::PartitionClasses { at, classes: 66 }) = simulation.run() else { panic!("the partition must be rejected") };
+    let until_failure = run_checked(&Setup { duration: at.0 + 1, ..cluster_setup(66, Vec::new()) }, DEFAULT_OPTIONS);
     assert!((100..=until_failure.outcome.events).contains(&simulation.events()), "{} events", simulation.events());
 }

@@ -88,6 +88,16 @@ fn is_written_as(value: &Datum, word: &str) -> bool {
     text.eq_ignore_ascii_case(word) || text.eq_ignore_ascii_case(&format!("n{word}"))
 }
 
+/// Whether a value of the same type could be written so.
+fn may_be_written_as(value: &Datum, word: &str) -> bool {
+    let is_among = |words: &[&str]| words.iter().any(|known| word.eq_ignore_ascii_case(known));
+    match value {
+        Datum::Bool(_) => is_among(&["true", "false", "none"]),
+        Datum::Integer(_) | Datum::Float(_) => is_among(&["none"]) || word.parse::<f64>().is_ok(),
+        _ => true,
+    }
+}
+
 impl StateReading {
     pub fn reads(&self, variable: &str) -> bool {
         self.path.variable == variable || self.filters.iter().any(|(name, _)| *name == variable)
@@ -110,6 +120,20 @@ impl StateReading {
             |state: &State| self.filters.iter().any(|(name, _)| matches!(state.get(name), Datum::List(_) | Datum::Map(_)));
         if snapshot.states.iter().filter_map(|(_, state)| state.as_ref()).any(is_collection) {
             return Err(Missing::NoSelector);
+        }
+        // Otherwise a misspelt name would count 0, and meet every upper bound.
+        let states = || snapshot.states.iter().filter_map(|(_, state)| state.as_ref());
+        if states().any(|state| self.path.is_misspelt(state)) && states().all(|state| *self.path.read(state) == Datum::Null) {
+            return Err(Missing::NoSuchField);
+        }
+        let is_impossible = |word: &str, read: &dyn Fn(&State) -> &Datum| {
+            let mut values = states().map(read).filter(|value| **value != Datum::Null).peekable();
+            values.peek().is_some() && !values.any(|value| may_be_written_as(value, word))
+        };
+        if self.wanted.iter().any(|word| is_impossible(word, &|state| self.path.read(state)))
+            || self.filters.iter().any(|(name, word)| is_impossible(word, &|state| state.get(name)))
+        {
+            return Err(Missing::NoSuchValue);
         }
         let values = self.values(snapshot);
         if self.statistic == Some(EventStatistic::Count) {

@@ -36,6 +36,8 @@ pub enum Missing {
     NoMatch,
     NoSelector,
     NoSingleValue,
+    NoSuchField,
+    NoSuchValue,
     NoNumber(NodeId),
     NodesDiffer,
 }
@@ -120,6 +122,8 @@ impl fmt::Display for Missing {
             Missing::NoSingleValue => {
                 f.write_str("is compares one value, not a list or table; choose an entry, as in NAME.KEY; lists count from 1")
             }
+            Missing::NoSuchField => f.write_str("no node's state has this field; correct the name after the dot"),
+            Missing::NoSuchValue => f.write_str("the variable can never have this value; write true or false, or a number"),
             Missing::NoNode => f.write_str("none of these nodes is up"),
             Missing::NoMatch => f.write_str("no node that is up has the values that select it"),
             Missing::NoSelector => f.write_str("a list or table cannot select nodes; use a variable with one value"),

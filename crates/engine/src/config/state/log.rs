@@ -40,6 +40,20 @@ impl StatePath {
     pub fn read<'s>(&self, state: &'s State) -> &'s Datum {
         self.keys.iter().fold(state.get(self.variable), |value, key| value.get(key))
     }
+
+    /// Whether the path names a field that the type before it does not have. A map, a list or a variant may just lack an entry now.
+    pub fn is_misspelt(&self, state: &State) -> bool {
+        let mut value = state.get(self.variable);
+        self.keys.iter().any(|key| {
+            let is_unknown = match value {
+                Datum::Record(fields) => fields.iter().all(|(name, _)| name != key),
+                Datum::Bool(_) | Datum::Integer(_) | Datum::Float(_) => true,
+                _ => false,
+            };
+            value = value.get(key);
+            is_unknown
+        })
+    }
 }
 
 /// What a node holds besides its declared state.
