@@ -7,6 +7,7 @@ use crate::loading::table_plan::{TableChanges, load_plan, select_cell};
 use crate::loading::{Loader, ScenarioInput, tables};
 use crate::running::cell::CellRun;
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
+use crate::running::page::page_captions;
 use crate::running::story::{describe_run, tell_run};
 use crate::running::viewer::{embedded_run, why_command};
 use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_stderr};
@@ -157,6 +158,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         TraceFormat::Text => tell_run(&trace, &run_info, &report),
         TraceFormat::Html => {
             let why = why_command(scenario, seed).filter(|_| flags.cell.is_none());
+            let run_info = page_captions(&plan, run_info.clone());
             render_page(None, Some((&trace, &run_info, &embedded_run(&report, &trace, &run_info, why.as_deref()))))
         }
         TraceFormat::Blocks | TraceFormat::Logs | TraceFormat::Parquet | TraceFormat::Csv => {

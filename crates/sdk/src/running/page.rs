@@ -20,6 +20,7 @@ use quorate_run::run::states::trace_with_states;
 use quorate_run::run::{RunFailure, RunReport, RunSummary, Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
+use quorate_scenario::text::RIGHT_VARIANT;
 use quorate_trace::RunInfo;
 use quorate_trace::story::narrate_failure;
 use std::path::Path;
@@ -57,10 +58,20 @@ pub(crate) fn safe_file_name(name: &str) -> String {
 /// Maximum number of runs in a figure. These runs are repeated, because the report does not keep the data that figures need.
 const DRAWN_RUNS_MAX: u64 = 1_000;
 
-/// Builds the page of a scenario, with a diagram of a failing run or else of the first run.
+/// The captions of a page, whose reader may not know how it was made.
+pub(crate) fn page_captions(plan: &Plan, run_info: RunInfo) -> RunInfo {
+    match &*plan.variant {
+        RIGHT_VARIANT => run_info,
+        variant => RunInfo { protocol: format!("{} (planted mistake: {variant})", run_info.protocol), ..run_info },
+    }
+}
+
+/// Builds the page of a scenario, with a diagram of a failing run or else of the first run. `seed_budget` is the most seeds that
+/// could have run.
 pub(crate) fn page(
     plan: &Plan,
     report: &RunSummary<'_>,
+    seed_budget: u64,
     comparisons: &[Case],
     origin: &ScenarioSource<'_>,
     threads: Option<u16>,
@@ -98,6 +109,10 @@ pub(crate) fn page(
 
     let verdict = comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max);
     let mut results = verdicts(verdict, &seeds_text, &cases);
+    if report.seeds < seed_budget {
+        let skipped = format!("That decided the verdict, so {} of {seed_budget} seeds did not run", seed_budget - report.seeds);
+        results += &format!("<p>{skipped}. To count all failures, use <code>quorate run --seeds {seed_budget}</code>.</p>\n");
+    }
     results.extend(
         plan.not_applied().iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
     );
@@ -185,8 +200,14 @@ impl TracedRun<'_> {
     pub(crate) fn record(plan: &Plan, seed: u64, why_command: Option<String>) -> Result<TracedRun<'_>, RunFailure> {
         let selection = viewed_selection(&run_seed(plan, seed, Verify::IfExpected)?, None);
         let (run, trace) = trace_with_states(plan, seed, selection, StateDetail::Private)?;
-        let run_info = crate::running::story::describe_run(plan, &run);
+        let run_info = page_captions(plan, crate::running::story::describe_run(plan, &run));
         Ok(TracedRun { run, trace, run_info, why_command })
+    }
+
+    /// Names the settings of a sweep's point in the captions.
+    pub(crate) fn at_point(mut self, settings: &[String]) -> Self {
+        self.run_info.name = [std::slice::from_ref(&self.run_info.name), settings].concat().join(", ");
+        self
     }
 }
 

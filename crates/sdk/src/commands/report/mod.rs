@@ -66,9 +66,9 @@ fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(S
         (Some(count), _) => Seeds::UntilDecided(count.into()),
     };
     let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
-    let SeedRuns { summary: report, .. } =
+    let SeedRuns { summary: report, budget, .. } =
         thread_pool(flags.threads)?.install(|| run_seeds(&plan, seeds, &WantedMetrics::All, false, path, &run_error))?;
-    Ok((page(&plan, &report, &[], &ScenarioSource::File(scenario), flags.threads, &run_error)?, report.verdict.into()))
+    Ok((page(&plan, &report, budget, &[], &ScenarioSource::File(scenario), flags.threads, &run_error)?, report.verdict.into()))
 }
 
 /// Repeats the runs of a result, because the page shows more than the result contains.
@@ -82,5 +82,5 @@ fn result_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(Str
         thread_pool(flags.threads)?.install(|| run_seeds(&result.plan, seeds, &WantedMetrics::All, false, path, &run_error))?;
     let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
     result.check_digest(digest)?;
-    Ok((page(&result.plan, &report, &[], &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
+    Ok((page(&result.plan, &report, report.seeds, &[], &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
 }

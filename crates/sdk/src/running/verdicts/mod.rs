@@ -60,7 +60,7 @@ pub(crate) struct CheckedFile {
     /// Number of seeds that ran.
     seeds: u64,
     /// Maximum number of seeds.
-    seed_budget: u64,
+    pub(crate) seed_budget: u64,
     first_seed: u64,
     digest: String,
     pub(crate) cases: Vec<CheckedCase>,
@@ -132,7 +132,7 @@ pub(crate) fn judge_runs(
     scenario: ScenarioInput<'_>,
     report: &RunSummary<'_>,
     runs: &PlanRuns<'_>,
-    seed_budget: u64,
+    pub(crate) seed_budget: u64,
 ) -> Result<CheckedFile, CliError> {
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
     let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
@@ -270,7 +270,7 @@ impl CheckedFile {
 fn describe_file(
     scenario: ScenarioInput<'_>,
     report: &RunSummary<'_>,
-    seed_budget: u64,
+    pub(crate) seed_budget: u64,
     digest_of: DigestOf<'_>,
 ) -> Result<CheckedFile, CliError> {
     let source = scenario.read()?;
