@@ -86,10 +86,10 @@ impl<'b, 'c> StepBudget<'b, 'c> {
 
 /// Explains why a part of the history (usually one key) has no valid order, after the search found none.
 pub(super) fn explain_no_order(part: &Part<'_>, search: &dyn DynSearch, budget: &mut Budget<'_>) -> Judgement {
-    let progress = search.progress().1;
+    let hint = search.suspect_time().map_or(Hint::Linearized(search.progress().1), Hint::Near);
     let mut budget = StepBudget::new(budget, part);
     match part.constraint {
-        OrderConstraint::RealTime => explain_real_time(part, Hint::Linearized(progress), None, &mut budget),
+        OrderConstraint::RealTime => explain_real_time(part, hint, None, &mut budget),
         OrderConstraint::ProgramOrder => explain_program_order(part, None, &mut budget),
     }
 }
@@ -113,6 +113,8 @@ enum Hint {
     Linearized(usize),
     /// The response of this operation cannot be linearized.
     Impossible(u32),
+    /// The response is probably shortly before or after this time.
+    Near(i64),
 }
 
 /// The operations that were invoked by some time, as indices into the history.
@@ -246,6 +248,21 @@ fn find_first_failing_response(
                 match has_order(ordered_count + step)? {
                     true => ordered_count += step,
                     false => unordered_count = ordered_count + step,
+                }
+                step *= 2;
+            }
+        }
+        Hint::Near(time) => {
+            // Move towards the failure in doubling steps, until a step leaves the remaining range.
+            let mut count = response_times.partition_point(|end| end.time <= time).min(unordered_count - 1).max(1);
+            let mut step = 1;
+            while ordered_count < count && count < unordered_count {
+                if has_order(count)? {
+                    ordered_count = count;
+                    count += step;
+                } else {
+                    unordered_count = count;
+                    count = count.saturating_sub(step);
                 }
                 step *= 2;
             }

@@ -6,6 +6,7 @@
 //! [`judge`] uses the backtracking search of Wing and Gong ("Testing and verifying concurrent objects", 1993), with Lowe's
 //! memoization of visited states ("Testing for linearizability", 2017). Independent parts of a history, such as keys, are
 //! searched round-robin in turns of growing length, so that a hard part does not delay finding an easy violation in another.
+//! Queues, stacks and sets also have a `shortcut`, which decides most of their histories in nearly linear time.
 //!
 //! An operation with an unknown outcome may take effect at any time after its invocation, or never. Failed operations have no
 //! effect. One budget step is one attempt to append an operation to the order. Transactions are atomic here, so their
@@ -28,6 +29,7 @@ mod order;
 mod part;
 pub mod refute;
 mod search;
+mod shortcut;
 mod shrink;
 mod stale;
 pub(crate) mod steps;

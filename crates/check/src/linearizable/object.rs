@@ -14,6 +14,9 @@ pub(super) trait Object {
     /// The data needed to undo an operation.
     type Undo;
 
+    /// Whether the object implements [`Object::needed_change`].
+    const HAS_NEEDED_CHANGES: bool = false;
+
     /// Applies an operation. Returns `None` and changes nothing if the object would have answered differently.
     fn apply(&mut self, op: &Self::Op) -> Option<Self::Undo>;
 
@@ -34,6 +37,13 @@ pub(super) trait Object {
     /// Whether two successive operations can be swapped in every state.
     fn commutes(_op: &Self::Op, _other: &Self::Op) -> bool {
         false
+    }
+
+    /// The first of the operations with unknown outcomes that must take effect before `op` applies, in a fixed order of the
+    /// object's choice. The search tries no other such operation, so every valid order must remain valid if each of them is either
+    /// dropped, or delayed until just before an answered operation that needs it.
+    fn needed_change(&self, _op: &Self::Op) -> Option<Self::Op> {
+        None
     }
 
     /// Appends a (cell index, footprint) pair for each access of the operation, in order. Returns `None` unless the object
@@ -120,6 +130,8 @@ impl<O: Object> Object for ObjectGroup<O> {
     type Op = Box<[(u32, O::Op)]>;
     type Undo = GroupUndo<O::Undo>;
 
+    const HAS_NEEDED_CHANGES: bool = O::HAS_NEEDED_CHANGES;
+
     fn apply(&mut self, ops: &Self::Op) -> Option<Self::Undo> {
         if let [(member, op)] = &**ops {
             return self.apply_one(*member, op).map(GroupUndo::One);
@@ -162,6 +174,11 @@ impl<O: Object> Object for ObjectGroup<O> {
 
     fn commutes(ops: &Self::Op, others: &Self::Op) -> bool {
         ops.iter().all(|(member, op)| others.iter().all(|(other_member, other)| member != other_member || O::commutes(op, other)))
+    }
+
+    fn needed_change(&self, ops: &Self::Op) -> Option<Self::Op> {
+        let [(member, op)] = &**ops else { unreachable!("objects with needed changes have no transactions") };
+        Some(Box::new([(*member, self.objects[*member as usize].needed_change(op)?)]))
     }
 
     fn add_footprints(ops: &Self::Op, footprints: &mut Vec<(u32, Footprint)>) -> Option<()> {

@@ -6,6 +6,7 @@ use super::objects::removal_times::RemovalTimes;
 use super::objects::{counter, lock, register, sequence, set, text};
 use super::order::{CandidateOrder, ProgramOrder, RealTime, Times};
 use super::search::{DynSearch, Entry, Search};
+use super::shortcut;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, ReadResult, Value, read_results};
 
 mod lookahead;
@@ -124,13 +125,20 @@ impl<'a> Part<'a> {
     /// outcome.
     pub(super) fn new_search(&self, operations: &[u32], cutoff: Option<i64>) -> Box<dyn DynSearch + 'a> {
         match self.constraint {
-            OrderConstraint::RealTime => self.new_search_with_order::<RealTime>(operations, cutoff),
+            OrderConstraint::RealTime => {
+                let search = self.new_search_with_order::<RealTime>(operations, cutoff);
+                shortcut::add_to_search(search, self.history, operations, cutoff)
+            }
             OrderConstraint::ProgramOrder => self.new_search_with_order::<ProgramOrder>(operations, cutoff),
         }
     }
 
     /// Creates the search with the sequential object that implements the history's model.
-    fn new_search_with_order<T: CandidateOrder + 'a>(&self, operations: &[u32], cutoff: Option<i64>) -> Box<dyn DynSearch + 'a> {
+    pub(super) fn new_search_with_order<T: CandidateOrder + 'a>(
+        &self,
+        operations: &[u32],
+        cutoff: Option<i64>,
+    ) -> Box<dyn DynSearch + 'a> {
         let history: &'a History = self.history;
         match history.model {
             Model::Register | Model::CasRegister | Model::MultiRegister | Model::RwRegister | Model::Mutex => {

@@ -5,7 +5,8 @@
 //! Four rules avoid most of the work without changing the verdict:
 //! - A read-only candidate with an answer is placed as soon as it is applicable. Every later operation can still follow it.
 //! - An operation with an unknown outcome is placed only if it changes the state and the next operation depends on the change.
-//!   Otherwise the operation is not needed, or can be placed later.
+//!   Otherwise the operation is not needed, or can be placed later. For a set in real-time order, the change must be the next one
+//!   that an answered candidate needs; see [`Object::needed_change`].
 //! - Identical operations are called twins. Among twins with unknown outcomes, the earliest is placed first, because it can
 //!   replace any later twin. In real-time order, the same holds for the answered twin that returned first.
 //! - For objects that hold single values, [`ValueDemand`] prunes further. If all written values are distinct, little search
@@ -45,9 +46,12 @@ pub(super) struct Search<O: Object, T: CandidateOrder> {
     is_new_state: bool,
     /// The last placed operation if its outcome is unknown, or else [`NONE`]. The next operation must depend on its effect.
     pending_unknown: u32,
+    /// The changes that the answered candidates need in the current state; `None` if not computed yet.
+    needed_changes: Option<Vec<O::Op>>,
     placed: Vec<Placed<O::Undo>>,
     /// The Zobrist hash of the set of placed operations.
     placed_hash: u128,
+    answered_count: usize,
     /// The search succeeds when this reaches 0; operations with unknown outcomes may stay unplaced.
     unplaced_answered_count: usize,
     visited: Memo,
@@ -79,9 +83,15 @@ pub(super) enum SearchStatus {
 pub(super) trait DynSearch {
     /// Continues the search for about `turn_steps` steps. `other_bytes` is the memory used by other searches, in bytes.
     fn run(&mut self, budget: &mut Budget<'_>, turn_steps: u64, other_bytes: u64) -> Result<SearchStatus, Exhausted>;
+    /// Replaces the placed operations with `order`, by index in the history. Panics unless that order is valid and complete.
+    fn replay(&mut self, order: &[u32]);
     fn bytes(&self) -> u64;
     /// Returns (number of answered operations, highest [`CandidateOrder::progress`] reached).
     fn progress(&self) -> (usize, usize);
+    /// If no order exists, an estimate of the time at which the history stops being linearizable.
+    fn suspect_time(&self) -> Option<i64> {
+        None
+    }
     /// The placed operations in order, by index in the history.
     fn order(&self) -> Vec<u32>;
     fn describe_state(&self, names: &ValueTable) -> String;
@@ -93,6 +103,7 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
         let times: Vec<Times> = entries.iter().map(|entry| entry.times).collect();
         let order = T::new(&times);
         let operations = entries.iter().map(|entry| (&entry.op, entry.times.response.is_some()));
+        let answered_count = times.iter().filter(|times| times.response.is_some()).count();
         Search {
             demand: ValueDemand::new(&object, operations),
             unknown_twins: find_unknown_twins(&entries),
@@ -101,9 +112,11 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
             next_candidate: NONE,
             is_new_state: true,
             pending_unknown: NONE,
+            needed_changes: None,
             placed: Vec::with_capacity(entries.len()),
             placed_hash: 0,
-            unplaced_answered_count: times.iter().filter(|times| times.response.is_some()).count(),
+            answered_count,
+            unplaced_answered_count: answered_count,
             visited: Memo::default(),
             steps: 0,
             progress_max: 0,
@@ -177,7 +190,10 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
     }
 
     /// Whether the search must try the operation in this state, because no pruning rule excludes it.
-    fn is_worth_trying(&self, operation: u32) -> bool {
+    fn is_worth_trying(&mut self, operation: u32) -> bool {
+        if O::HAS_NEEDED_CHANGES && T::IS_REAL_TIME && !self.is_answered(operation) {
+            return self.is_needed_change(operation) && self.is_first_unknown_twin(operation);
+        }
         let entry = &self.entries[operation as usize];
         let is_answered = entry.times.response.is_some();
         if let Some(pending_unknown) = self.entries.get(self.pending_unknown as usize) {
@@ -195,6 +211,19 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
             return false;
         }
         if is_answered { self.is_first_answered_twin(operation) } else { self.is_first_unknown_twin(operation) }
+    }
+
+    fn is_needed_change(&mut self, operation: u32) -> bool {
+        let needed_changes = self.needed_changes.get_or_insert_with(|| {
+            let mut changes = Vec::new();
+            let mut candidate = self.order.first_candidate();
+            while let Some(entry) = self.entries.get(candidate as usize).filter(|entry| entry.times.response.is_some()) {
+                changes.extend(self.object.needed_change(&entry.op));
+                candidate = self.order.next_candidate(candidate);
+            }
+            changes
+        });
+        needed_changes.contains(&self.entries[operation as usize].op)
     }
 
     /// Whether no twin that returned earlier is also a candidate. Such a twin has the tighter deadline, and can always take this
@@ -261,12 +290,14 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
         let is_answered = self.is_answered(operation);
         self.unplaced_answered_count -= usize::from(is_answered);
         self.pending_unknown = if is_answered { NONE } else { operation };
+        self.needed_changes = None;
         self.is_new_state = true;
     }
 
     /// Undoes placements up to and including the last unforced one, and moves on to the next candidate there. Returns `false` if
     /// no such placement exists.
     fn backtrack(&mut self) -> bool {
+        self.needed_changes = None;
         while let Some(Placed { operation, undo, is_forced, pending_unknown }) = self.placed.pop() {
             self.object.undo(&self.entries[operation as usize].op, undo);
             self.placed_hash ^= zobrist(HashDomain::Operation, u64::from(operation));
@@ -335,14 +366,24 @@ impl<O: Object, T: CandidateOrder> DynSearch for Search<O, T> {
         Ok(SearchStatus::OrderFound)
     }
 
+    fn replay(&mut self, order: &[u32]) {
+        while self.backtrack() {}
+        for source in order {
+            let index = self.entries.binary_search_by_key(source, |entry| entry.source).expect("the operation has an entry");
+            assert!(!self.is_placed[index] && self.order.is_candidate(index as u32), "operation {source} is out of order");
+            let Some(undo) = self.object.apply(&self.entries[index].op) else { panic!("operation {source} does not apply") };
+            self.place(index as u32, undo, true);
+        }
+        assert_eq!(self.unplaced_answered_count, 0, "the order omits answered operations");
+    }
+
     fn bytes(&self) -> u64 {
         let entry_bytes = size_of::<Entry<O::Op>>() + size_of::<Placed<O::Undo>>() + 64;
         self.visited.bytes() + (self.entries.len() * entry_bytes) as u64
     }
 
     fn progress(&self) -> (usize, usize) {
-        let answered_count = self.entries.iter().filter(|entry| entry.times.response.is_some()).count();
-        (answered_count, self.progress_max.max(self.order.progress()))
+        (self.answered_count, self.progress_max.max(self.order.progress()))
     }
 
     fn order(&self) -> Vec<u32> {

@@ -2,6 +2,7 @@
 
 mod limits;
 mod models;
+mod timeouts;
 
 use super::generate::{self, ANSWER_KINDS, AnswerKind, Shape};
 use super::oracle;

@@ -64,6 +64,8 @@ impl Object for Set {
     /// Whether the set changed.
     type Undo = bool;
 
+    const HAS_NEEDED_CHANGES: bool = true;
+
     fn apply(&mut self, op: &Op) -> Option<bool> {
         match op {
             Op::Change { value, is_add, changed } => {
@@ -115,6 +117,23 @@ impl Object for Set {
             (Op::Change { value, .. } | Op::Contains(value, _), Op::Change { value: other, .. }) => value != other,
             _ => false,
         }
+    }
+
+    /// An unknown change of an element can wait until the next operation that involves the element. It can be dropped unless the
+    /// answer of that operation depends on it. Changes of different elements commute, so a read gets them in ascending order.
+    fn needed_change(&self, op: &Op) -> Option<Op> {
+        let (value, is_add) = match op {
+            Op::Change { value, is_add, changed } => (*value, *is_add != (*changed)?),
+            Op::Contains(value, is_found) => (*value, *is_found),
+            Op::Read(values, _) => {
+                let common_count = self.elements.iter().zip(values).take_while(|(held, read)| held == read).count();
+                let extra = self.elements.iter().nth(common_count).map(|value| (*value, false));
+                let missing = values.get(common_count).map(|value| (*value, true));
+                extra.into_iter().chain(missing).min()?
+            }
+            Op::Impossible => return None,
+        };
+        (self.elements.contains(&value) != is_add).then_some(Op::Change { value, is_add, changed: None })
     }
 
     fn describe(&self, names: &ValueTable) -> String {
