@@ -179,7 +179,7 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
             self.progress_max = self.progress_max.max(self.order.progress());
             return Ok(false);
         }
-        if self.is_worth_trying(operation)
+        if self.is_worth_trying(operation, budget)?
             && let Some(undo) = self.apply(operation, budget)?
         {
             self.place(operation, undo, false);
@@ -190,10 +190,20 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
     }
 
     /// Whether the search must try the operation in this state, because no pruning rule excludes it.
-    fn is_worth_trying(&mut self, operation: u32) -> bool {
-        if O::HAS_NEEDED_CHANGES && T::IS_REAL_TIME && !self.is_answered(operation) {
-            return self.is_needed_change(operation) && self.is_first_unknown_twin(operation);
+    fn is_worth_trying(&mut self, operation: u32, budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
+        if !O::HAS_NEEDED_CHANGES || !T::IS_REAL_TIME || self.is_answered(operation) {
+            return Ok(self.passes_general_rules(operation));
         }
+        if !self.is_first_unknown_twin(operation) {
+            return Ok(false);
+        }
+        // Hundreds of unknown changes may be rejected here in each state, so each costs a step.
+        self.steps += 1;
+        budget.spend(1)?;
+        Ok(self.is_needed_change(operation))
+    }
+
+    fn passes_general_rules(&self, operation: u32) -> bool {
         let entry = &self.entries[operation as usize];
         let is_answered = entry.times.response.is_some();
         if let Some(pending_unknown) = self.entries.get(self.pending_unknown as usize) {

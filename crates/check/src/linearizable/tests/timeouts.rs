@@ -53,7 +53,7 @@ fn generate(seed: u64, workload: Workload, size: Size) -> History {
                 [Call::Add, Call::Remove, Call::Contains][roll as usize % 3](values[random.below(count) as usize])
             }
         };
-        let response = Some(*idle_time).filter(|_| random.below(100) >= size.unknown_percent);
+        let response = (random.below(100) >= size.unknown_percent).then_some(*idle_time);
         by_effect
             .push((effect, Operation { id: 0, process, key: Value::NULL, call, outcome: Outcome::Unknown, invoke, response }));
     }
@@ -195,5 +195,5 @@ fn a_read_of_a_set_takes_its_unknown_adds_in_one_order() {
     lines.push("40 add 40 null ok 2 9".to_string());
     lines.push(format!("41 read null {} ok 3 9", serde_json::Value::from_iter(0..40)));
     let history = parse_history("set", "null", &Vec::from_iter(lines.iter().map(String::as_str)));
-    assert_eq!(decide(&history, &mut Budget::new(1_000, MEMORY_BYTES_MAX)), Verdict::Ok);
+    assert_eq!(decide(&history, &mut Budget::new(4_000, MEMORY_BYTES_MAX)), Verdict::Ok);
 }
