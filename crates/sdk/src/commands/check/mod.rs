@@ -135,7 +135,8 @@ fn write_pages(loader: &Loader, flags: &CheckFlags, checked: &[CheckedFile], rep
         let scenario = ScenarioInput::new(loader, &checked.file, &sets);
         let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
         let comparisons: Vec<_> = checked.cases.iter().skip(report.cases().len()).map(|checked| checked.case.clone()).collect();
-        let page = page(plan, report, checked.seed_budget, &comparisons, &ScenarioSource::File(scenario), flags.threads, &run_error)?;
+        let page =
+            page(plan, report, checked.seed_budget, &comparisons, &ScenarioSource::File(scenario), flags.threads, &run_error)?;
         write_file(&page_path(folder, page_index, plan), &page)?;
     }
     Ok(())

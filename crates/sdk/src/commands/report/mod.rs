@@ -82,5 +82,8 @@ fn result_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(Str
         thread_pool(flags.threads)?.install(|| run_seeds(&result.plan, seeds, &WantedMetrics::All, false, path, &run_error))?;
     let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
     result.check_digest(digest)?;
-    Ok((page(&result.plan, &report, report.seeds, &[], &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
+    Ok((
+        page(&result.plan, &report, report.seeds, &[], &ScenarioSource::Page(loader), flags.threads, &run_error)?,
+        report.verdict.into(),
+    ))
 }

@@ -5,7 +5,7 @@ use crate::running::page::{TracedRun, figures_html, render_page};
 use crate::running::viewer::why_command;
 use crate::sweeps::measures::{draw_summaries, tabulate};
 use crate::sweeps::read::Results;
-use crate::sweeps::{all_set_args, varied_set_args, judge, merge, resume_command};
+use crate::sweeps::{all_set_args, judge, merge, resume_command, varied_set_args};
 use crate::terminal::{CliError, Status};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_lab_core::figures::sweep::source::SweepSource;
@@ -34,7 +34,9 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     let table = Some(tabulate(&results, &columns, &verdicts)?.grid());
     let comparisons = (!comparisons.is_empty()).then(|| ComparisonVerdict::tabulate(&comparisons));
     for (title, grid) in [("Measures", table), ("Comparisons", comparisons)] {
-        above.extend(grid.map(|grid| format!("<div class=\"parts\"><section class=\"wide\"><h2>{title}</h2>\n{}</section></div>\n", grid.to_html())));
+        above.extend(grid.map(|grid| {
+            format!("<div class=\"parts\"><section class=\"wide\"><h2>{title}</h2>\n{}</section></div>\n", grid.to_html())
+        }));
     }
     let source = SweepSource { manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
     let listed = columns.iter().flat_map(|list| source.items(list));

@@ -132,7 +132,7 @@ pub(crate) fn judge_runs(
     scenario: ScenarioInput<'_>,
     report: &RunSummary<'_>,
     runs: &PlanRuns<'_>,
-    pub(crate) seed_budget: u64,
+    seed_budget: u64,
 ) -> Result<CheckedFile, CliError> {
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
     let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
@@ -270,7 +270,7 @@ impl CheckedFile {
 fn describe_file(
     scenario: ScenarioInput<'_>,
     report: &RunSummary<'_>,
-    pub(crate) seed_budget: u64,
+    seed_budget: u64,
     digest_of: DigestOf<'_>,
 ) -> Result<CheckedFile, CliError> {
     let source = scenario.read()?;
