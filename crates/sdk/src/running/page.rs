@@ -110,8 +110,8 @@ pub(crate) fn page(
     let verdict = comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max);
     let mut results = verdicts(verdict, &seeds_text, &cases);
     if report.seeds < seed_budget {
-        let skipped = format!("That decided the verdict, so {} of {seed_budget} seeds did not run", seed_budget - report.seeds);
-        results += &format!("<p>{skipped}. To count all failures, use <code>quorate run --seeds {seed_budget}</code>.</p>\n");
+        let skipped_count = seed_budget - report.seeds;
+        results += &format!("<p>That decided the verdict, so {skipped_count} of {seed_budget} seeds did not run.</p>\n");
     }
     results.extend(
         plan.not_applied().iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
@@ -148,6 +148,10 @@ pub(crate) fn page(
     if report.seeds > 1 {
         let all_seeds_command = origin.replay(plan, &Reproduction::of_seeds(report.first_seed, report.seeds));
         commands.insert(0, ("all seeds".to_string(), all_seeds_command));
+    }
+    if report.seeds < seed_budget {
+        let budget_command = origin.replay(plan, &Reproduction::of_seeds(report.first_seed, seed_budget));
+        commands.push(("without stopping early".to_string(), budget_command));
     }
     let caption = match origin {
         ScenarioSource::File(_) => "The scenario as it was run".to_string(),

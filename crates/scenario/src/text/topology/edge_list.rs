@@ -24,7 +24,7 @@ pub(super) fn parse_graph(mut sheet: Sheet<'_>, warnings: &mut Vec<Diagnostic>) 
     let (mut is_first, mut first_extra) = (true, None);
     records.for_each_row(warnings, |row| {
         let ends = columns.map(|index| cell_at(row, index));
-        let repeats_header = || ends.iter().zip(columns).all(|(cell, index)| cell.text == records.header(index));
+        let repeats_header = || row.iter().map(|cell| cell.text).eq(records.first_row().iter().map(|cell| cell.text));
         if records.has_header && (std::mem::take(&mut is_first) || repeats_header()) {
             return Ok(());
         }
