@@ -1,4 +1,4 @@
-//! Shows messages, replies and durable records to the [checks of actions](crate::actions).
+//! Shows messages, replies, facts and durable records to the [checks of actions](crate::actions).
 
 use super::World;
 use super::costs::audit;
@@ -98,22 +98,37 @@ impl<A: Actor> Actions<A> {
     }
 }
 
-/// Tells the monitor and the checks that `records` of the step's node have become durable.
+/// Tells the monitor and the checks that `records` of the step's node have become durable. Returns the invariants that they violate.
 #[inline]
+#[must_use]
 pub(super) fn report_durable<A: Actor>(
     monitor: &mut A::Monitor,
     actions: &mut Actions<A>,
     step: &Step<'_, A>,
     records: &[A::Record],
-) {
+) -> Vec<PropertyViolation> {
     let blame = Blame(step.node);
     monitor.durable(step.node, records);
     actions.for_each(|checker| checker.on_durable(step.node, records));
-    blame.release();
-    if actions.has_invariants() && !records.is_empty() {
+    let mut violations = Vec::new();
+    if actions.has_invariants() {
         *entry_of(&mut actions.durable_counts, step.node) += records.len();
-        records.iter().for_each(|record| actions.note(step, &Input::Durable(record)));
+        for (property, invariant) in &mut actions.checkers.invariants {
+            for record in records {
+                if let Err(reason) = invariant.check_record(step, record) {
+                    violations.push(describe_step(property, step.node, "stores", record, &reason));
+                }
+                invariant.note(step, &Input::Durable(record));
+            }
+        }
     }
+    blame.release();
+    violations
+}
+
+#[cold]
+fn describe_step(property: &'static str, node: NodeId, verb: &str, content: &dyn Debug, reason: &str) -> PropertyViolation {
+    PropertyViolation { property, evidence: format!("{node} {verb} {}, but {reason}", abbreviate(content)) }
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -196,9 +211,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 format!("{from} answers operation {}, but {reason}\nrequest: {request}; answer: {response}", operation.0);
             violations.push(PropertyViolation { property, evidence });
         }
+        self.record_new_violations(from, violations);
+    }
+
+    pub(super) fn check_fact(&mut self, node: NodeId, fact: &A::Fact) {
+        for position in 0..self.actions.checkers.invariants.len() {
+            let (property, ref mut invariant) = self.actions.checkers.invariants[position];
+            if let Err(reason) = invariant.check_fact(&step!(self, node), fact) {
+                self.record_new_violations(node, vec![describe_step(property, node, "announces", fact, &reason)]);
+            }
+        }
+    }
+
+    #[inline]
+    pub(super) fn record_new_violations(&mut self, node: NodeId, violations: Vec<PropertyViolation>) {
         for violation in violations {
-            if self.is_new_violation(from, violation.property) {
-                self.record_violation(from, violation);
+            if self.is_new_violation(node, violation.property) {
+                self.record_violation(node, violation);
             }
         }
     }

@@ -264,7 +264,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
-        report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        let violations =
+            report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        self.record_new_violations(id, violations);
         if self.audits_costs() {
             for record in &self.disks.by_node[id.index()].durable_since(durable_before).to_vec() {
                 audit!(self, id, CostEvent::Durable(record));
@@ -299,7 +301,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         let (lost, interrupted) = disk.crash(kept_bytes, fault);
-        report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        let violations =
+            report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        self.record_new_violations(id, violations);
         self.disks.totals.writes_cut += interrupted;
         self.record_lost_records(lost, fault);
     }
@@ -357,12 +361,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn wipe_disk(&mut self, id: NodeId, fault: Option<usize>) -> bool {
         // A running node will still be told that its pending writes are durable, so tell the monitor the same.
         let durable_count = self.disk(id).durable_count();
-        report_durable(
-            &mut self.monitor,
-            &mut self.actions,
-            &step!(self, id),
-            &self.disks.by_node[id.index()].records()[durable_count..],
-        );
+        let pending = &self.disks.by_node[id.index()].records()[durable_count..];
+        let violations = report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), pending);
+        self.record_new_violations(id, violations);
         let Some(lost) = self.disk(id).wipe() else { return false };
         self.disks.totals.wiped += 1;
         self.record_lost_records(lost, fault);

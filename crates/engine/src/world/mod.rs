@@ -432,7 +432,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
-            report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
+            // No step of the run has led to these records, so nothing can justify them.
+            _ = report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
             let blame = Blame(NodeId(node));
             let (actor, mut ctx, _) = self.handler_parts(NodeId(node));
             actor.recover(&mut ctx, &records);

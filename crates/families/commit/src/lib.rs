@@ -23,6 +23,7 @@ mod costs;
 mod durable;
 mod family;
 mod initial;
+mod lemmas;
 pub mod monitor;
 mod no_votes;
 mod options;
@@ -86,6 +87,7 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
 /// What the declaration needs beyond [`CommitProtocol`].
 trait BuiltIn: CommitProtocol + CostRules {
     type OnDisk: DurableState<Self>;
+    type Lemmas: Invariant<Self> + Default;
 
     fn no_votes(options: &Self::Options) -> &NoVotes;
 

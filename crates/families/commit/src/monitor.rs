@@ -82,6 +82,9 @@ pub(crate) enum Rule {
     StrictSerializable,
     #[check(durable_state = A::OnDisk)]
     DurablePromises,
+    /// Each decision has the votes and quorums that it needs, and a prepared participant keeps its locks and waits for that decision.
+    #[check(invariant = A::Lemmas, facts = [Fact::Voted, Fact::Decided])]
+    Lemmas,
 }
 
 /// Tracks the votes and decisions of each transaction.

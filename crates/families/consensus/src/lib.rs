@@ -36,6 +36,7 @@ mod first_election;
 mod log_tail;
 pub mod paxos;
 pub mod raft;
+mod read_rounds;
 mod reads;
 mod round_trips;
 mod tuning;

@@ -9,7 +9,7 @@ use quorate_consensus::raft::actions as raft;
 use quorate_engine::actions::Reply;
 
 pub(super) const CHECKS: &[ActionCheck<RenewingNode>] =
-    &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>()];
+    &[ActionCheck::durable_promises::<OnDisk>(), ActionCheck::leader_actions::<Claims>(), super::lemmas::CHECK];
 
 #[derive(Clone, Default)]
 struct OnDisk {

@@ -48,7 +48,7 @@ pub(super) struct LeaseLock {
     renew_interval: Nanos,
 }
 
-const EXCLUSION_CASES: CasesOfChecks = (Cases::Facts(&["acquired"]), &["mutual-exclusion"]);
+const EXCLUSION_CASES: CasesOfChecks = (Cases::Facts(&["acquired"]), &["mutual-exclusion", "lemmas"]);
 const TOKEN_CASES: CasesOfChecks = (Cases::Facts(&["acquired"]), &["fencing-tokens"]);
 const SECTION_CASES: CasesOfChecks = (Cases::Facts(&["accepted"]), &["sections-apart"]);
 const GRANT_CASES: CasesOfChecks = (Cases::Facts(&["granted"]), &["leader-actions"]);

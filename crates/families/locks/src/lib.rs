@@ -32,6 +32,7 @@ mod family;
 mod faults;
 mod holder;
 mod lease_uses;
+mod lemmas;
 pub mod message;
 pub mod node;
 mod observations;

@@ -31,7 +31,7 @@ type Ctx<'a> = Context<'a, RenewingNode>;
 pub(super) struct Renewal {
     pub(super) lease: Lease,
     /// When the request was sent, in nanoseconds on the holder's monotonic clock. The renewed lease counts from then.
-    requested_at: u64,
+    pub(super) requested_at: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Message)]

@@ -11,6 +11,8 @@
 //! | [`Staleness`] | what is served was not replaced long ago |
 //! | [`Capacity`] | no more than so many things are held at once |
 //!
+//! [`PerNode`] gives each node an invariant of its own, which knows only what that node has received and stored.
+//!
 //! ```
 //! # use quorate_engine::Time;
 //! # use quorate_harness::invariants::NeverFalls;
@@ -21,11 +23,34 @@
 
 #![warn(missing_docs)]
 
+mod per_node;
+
+pub use per_node::PerNode;
 use quorate_engine::NodeId;
 pub use quorate_engine::actions::{Input, Invariant, Reply, Step};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use std::fmt::{Debug, Display};
+
+/// A condition that needs no shape.
+///
+/// # Errors
+/// `reason`, unless the condition `holds`.
+#[inline]
+pub fn require(holds: bool, reason: impl Display) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(reason.to_string()) }
+}
+
+/// # Errors
+/// If `count` nodes are fewer than the `needed` ones.
+#[inline]
+pub fn require_quorum(count: usize, needed: usize, what: impl Display) -> Result<(), String> {
+    match count {
+        _ if count >= needed => Ok(()),
+        0 if needed == 1 => Err(format!("no node has given {what}")),
+        _ => Err(format!("only {count} of the {needed} nodes that it needs have given {what}")),
+    }
+}
 
 /// Declares a shape that wraps a map.
 macro_rules! shape {
@@ -165,11 +190,7 @@ impl<K: Ord> Support<K> {
     /// # Errors
     /// If fewer than `needed` nodes have said it.
     pub fn check(&self, key: &K, needed: usize, what: impl Display) -> Result<(), String> {
-        match self.nodes(key).len() {
-            count if count >= needed => Ok(()),
-            0 if needed == 1 => Err(format!("no node has given {what}")),
-            count => Err(format!("only {count} of the {needed} nodes that it needs have given {what}")),
-        }
+        require_quorum(self.nodes(key).len(), needed, what)
     }
 }
 

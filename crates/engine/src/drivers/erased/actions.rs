@@ -51,6 +51,14 @@ impl<A: Actor> Invariant<ErasedActor> for TypedInvariant<A> {
     fn check_reply(&mut self, step: &Step<'_, ErasedActor>, reply: &Reply<'_, ErasedActor>) -> Result<(), String> {
         self.0.check_reply(&typed_step(step), &typed_reply(reply))
     }
+
+    fn check_fact(&mut self, step: &Step<'_, ErasedActor>, fact: &<ErasedActor as Actor>::Fact) -> Result<(), String> {
+        self.0.check_fact(&typed_step(step), fact.get())
+    }
+
+    fn check_record(&mut self, step: &Step<'_, ErasedActor>, record: &ErasedValue) -> Result<(), String> {
+        self.0.check_record(&typed_step(step), record.get())
+    }
 }
 
 pub(super) struct TypedCostModel<A: Actor>(pub(super) Box<dyn CostModel<A>>);

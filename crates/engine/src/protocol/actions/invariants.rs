@@ -1,4 +1,4 @@
-//! The invariants of a protocol's own proof, judged at each step from what nodes receive, store, send and answer.
+//! The invariants of a protocol's own proof, judged at each step from what nodes receive, store, announce, send and answer.
 
 use super::Reply;
 use crate::base::id::{NodeId, OpId};
@@ -7,7 +7,7 @@ use crate::base::time::Time;
 use crate::config::setup::Setup;
 use crate::protocol::actor::Actor;
 
-/// A rule that every message and reply of an honest node must obey. One value watches all nodes of a run, and no actor sees it.
+/// A rule that every step of an honest node must obey. One value watches all nodes of a run, and no actor sees it.
 /// `#[check(invariant = Type)]` declares it.
 ///
 /// An exhaustive search judges invariants only in the whole runs of its paths.
@@ -30,6 +30,22 @@ pub trait Invariant<A: Actor>: 'static {
     fn check_reply(&mut self, _step: &Step<'_, A>, _reply: &Reply<'_, A>) -> Result<(), String> {
         Ok(())
     }
+
+    /// Judges a fact as the node announces it. Facts, messages and replies arrive in the order in which the handler made them.
+    ///
+    /// # Errors
+    /// Completes the sentence "n1 announces FACT, but …".
+    fn check_fact(&mut self, _step: &Step<'_, A>, _fact: &A::Fact) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Judges a record as it becomes durable, just before [`Input::Durable`]. The records of `[initial]` are not judged.
+    ///
+    /// # Errors
+    /// Completes the sentence "n1 stores RECORD, but …".
+    fn check_record(&mut self, _step: &Step<'_, A>, _record: &A::Record) -> Result<(), String> {
+        Ok(())
+    }
 }
 
 /// When and where something happens.
@@ -37,7 +53,7 @@ pub trait Invariant<A: Actor>: 'static {
 pub struct Step<'a, A: Actor> {
     /// The true time, which no node knows.
     pub at: Time,
-    /// The node that receives, stores, sends or answers.
+    /// The node that takes the step.
     pub node: NodeId,
     /// The number of nodes in the run.
     pub nodes: u32,

@@ -35,6 +35,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 if let Err(violation) = self.monitor.fact_at(&self.options, self.now, node, fact) {
                     self.record_violation(node, violation);
                 }
+                if self.actions.has_invariants() {
+                    self.check_fact(node, fact);
+                }
                 audit!(self, node, CostEvent::Fact(fact));
             }
             Delivered { only_relays: true, .. }

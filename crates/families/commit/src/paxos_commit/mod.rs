@@ -27,6 +27,7 @@ mod acceptor;
 mod actions;
 mod costs;
 mod leader;
+mod lemmas;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -44,6 +45,7 @@ pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<No
 
 impl BuiltIn for Node {
     type OnDisk = actions::OnDisk;
+    type Lemmas = quorate::invariants::PerNode<lemmas::Lemmas>;
 
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes

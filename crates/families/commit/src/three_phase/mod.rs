@@ -38,6 +38,7 @@
 mod actions;
 mod coordinator;
 mod costs;
+mod lemmas;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -56,6 +57,7 @@ pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<No
 
 impl BuiltIn for Node {
     type OnDisk = actions::OnDisk;
+    type Lemmas = quorate::invariants::PerNode<lemmas::Lemmas>;
 
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes

@@ -29,6 +29,7 @@ mod costs;
 mod finished;
 mod forms;
 mod in_doubt;
+mod lemmas;
 mod marks;
 pub mod message;
 pub mod node;
@@ -46,6 +47,7 @@ pub const PROTOCOL: Protocol = Protocol::fast::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
     type OnDisk = actions::OnDisk;
+    type Lemmas = quorate::invariants::PerNode<lemmas::Lemmas>;
 
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes

@@ -11,7 +11,7 @@ pub(super) struct KeyUse {
 }
 
 impl KeyUse {
-    fn conflicting(self) -> impl Iterator<Item = KeyUse> {
+    pub(super) fn conflicting(self) -> impl Iterator<Item = KeyUse> {
         let reads = self.is_write.then_some(KeyUse { is_write: false, ..self });
         reads.into_iter().chain([KeyUse { is_write: true, ..self }])
     }

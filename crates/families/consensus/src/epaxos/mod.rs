@@ -23,6 +23,7 @@ mod costs;
 mod durable;
 mod execution;
 mod instances;
+mod lemmas;
 mod message;
 mod monitor;
 mod options;

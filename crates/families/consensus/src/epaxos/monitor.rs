@@ -28,6 +28,9 @@ pub(super) enum Rule {
     ExecutionOrder,
     #[check(durable_state = super::durable::OnDisk)]
     DurablePromises,
+    /// Each vote, proposal and commit follows from what the replica has received and stored.
+    #[check(invariant = super::lemmas::ByReplica, cases = Facts(COMMITS))]
+    Lemmas,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]

@@ -11,6 +11,7 @@
 //! | `readIndex`, leases (thesis §6.4) | `reads` |
 //! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), leader stickiness (thesis §4.2.3) | [`options`], `election` |
 //! | the safety properties (figure 3) | [`monitor`] |
+//! | the steps on which their proof relies (§5.4.3) | `lemmas` |
 //!
 //! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its on-disk
 //! journal, and defers the response until the write is durable (see `server::AfterSync`).
@@ -28,6 +29,7 @@ pub mod embedded;
 mod followers;
 pub mod host_options;
 mod leader;
+mod lemmas;
 pub mod log;
 mod marks;
 mod membership;

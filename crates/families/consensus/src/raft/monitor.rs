@@ -121,6 +121,9 @@ pub enum Rule {
     DurablePromises,
     #[check(leader_actions = super::actions::Claims, facts = [Fact::Elected])]
     LeaderActions,
+    /// Each vote, election, acknowledgement, commit, read and change of members follows from what the server has received and stored.
+    #[check(invariant = super::lemmas::ByServer, facts = [Fact::Elected])]
+    Lemmas,
 }
 
 /// Tracks the state of all servers, in order to check the properties above after each fact.

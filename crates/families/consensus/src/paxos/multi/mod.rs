@@ -19,6 +19,7 @@ mod costs;
 mod election;
 mod leader;
 mod learning;
+mod lemmas;
 mod marks;
 pub mod message;
 pub mod monitor;

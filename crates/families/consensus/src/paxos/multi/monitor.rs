@@ -69,6 +69,9 @@ pub enum Rule {
     DurablePromises,
     #[check(leader_actions = super::actions::Claims, facts = [Fact::Elected])]
     LeaderActions,
+    /// Each promise, election, proposal, decision and read follows from what the server has received and stored.
+    #[check(invariant = super::lemmas::ByServer, facts = [Fact::Elected])]
+    Lemmas,
 }
 
 /// The Multi-Paxos monitor, which adds state machine safety and ballot monotonicity to the properties of [`ConsensusMonitor`].

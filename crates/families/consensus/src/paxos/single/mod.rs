@@ -15,6 +15,7 @@
 mod actions;
 mod costs;
 mod learner;
+mod lemmas;
 pub mod message;
 pub mod node;
 mod options;

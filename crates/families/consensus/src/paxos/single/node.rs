@@ -104,6 +104,9 @@ enum Rule {
     Written,
     #[check(durable_state = super::actions::OnDisk)]
     DurablePromises,
+    /// Each promise, proposal, decision and read of no value follows from what the node has received and stored.
+    #[check(invariant = super::lemmas::ByNode, facts = [Fact::BallotStarted])]
+    Lemmas,
 }
 
 impl Monitor<Paxos> for ConsensusMonitor {
