@@ -207,12 +207,21 @@ fn the_stored_certificate_of_each_protocol_is_confirmed() {
 }
 
 #[test]
+fn a_certified_failure_is_confirmed_although_a_later_check_fails_too() {
+    let folder = TestFolder::with("run.json", fs::read(stored().join("1358a833-failure.json")).unwrap());
+    let output = folder.run(&words("verify run.json --format json"));
+    assert_eq!(output.status, 0, "{}", output.stdout);
+    assert!(output.json()["added"].to_string().contains("lemmas"), "{}", output.stdout);
+}
+
+#[test]
 fn a_certificate_whose_run_a_correction_changes_names_it() {
-    let certificates = stored().join("0d2d779b");
-    for name in file_names(&certificates) {
-        let folder = TestFolder::with("run.json", fs::read(certificates.join(&name)).unwrap());
-        let output = folder.run(&words("verify run.json --format json"));
-        assert_eq!(output.status, 3, "{name}");
-        assert_eq!(names(&output.json()["corrections"], "name") + ".json", name);
+    for certificates in ["0d2d779b", "1358a833"].map(|commit| stored().join(commit)) {
+        for name in file_names(&certificates) {
+            let folder = TestFolder::with("run.json", fs::read(certificates.join(&name)).unwrap());
+            let output = folder.run(&words("verify run.json --format json"));
+            assert_eq!(output.status, 3, "{name}");
+            assert_eq!(names(&output.json()["corrections"], "name") + ".json", name);
+        }
     }
 }

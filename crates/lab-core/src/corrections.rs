@@ -240,6 +240,12 @@ const CORRECTIONS: &[Correction] = &[
         after: LAST_GUESSING_VERSION,
         can_cause: |plan, change| change == Change::Run && !plan.data_files.0.is_empty(),
     },
+    Correction {
+        name: "lemmas",
+        text: "a planted mistake fails at the step that breaks the proof, even if no harm follows",
+        after: [0, 1, 11],
+        can_cause: |plan, change| change == Change::Check("lemmas") && plan.variant != RIGHT_VARIANT,
+    },
 ];
 
 impl Correction {

@@ -85,6 +85,8 @@ pub struct Settings {
     /// Whether a trace also keeps the [wait graph](crate::trace::Trace::wait_graph), whatever it selects, and the single waits
     /// behind the run's measures of events.
     pub records_waits: bool,
+    /// The checks whose violations are no events of a trace. The run judges them all the same.
+    pub untraced_checks: Vec<String>,
     /// See [`crate::stored`].
     pub links_syncs_across_crashes: bool,
     /// The names of the checks of cost that the run judges. Only the [shared engine](crate::erased) does so.

@@ -266,7 +266,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.run.settings.initial.as_ref().is_some_and(|initial| initial.unjudged_checks.contains(&violation.property)) {
             return;
         }
-        self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
+        if self.run.settings.untraced_checks.iter().all(|check| check != violation.property) {
+            self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
+        }
         self.sample(|sampler| sampler.current.violations += 1);
         let is_first_of_property = || self.violations.iter().rev().all(|kept| kept.broken.property != violation.property);
         if self.violations.len() < VIOLATIONS_KEPT_MAX || is_first_of_property() {

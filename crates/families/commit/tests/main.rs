@@ -1,6 +1,7 @@
 //! Tests the family's protocols through the registry, as users run them.
 
 mod costs;
+mod lemmas;
 mod three_phase;
 mod two_phase;
 

@@ -5,6 +5,7 @@ mod elections;
 mod epaxos;
 mod histories;
 mod leader_changes;
+mod lemmas;
 mod lost_promises;
 mod quorums;
 mod rare_seeds;

@@ -11,6 +11,11 @@ fn a_candidate_that_hears_nobody_postpones_the_others_only_once() {
 }
 
 #[test]
+fn a_leader_with_one_command_at_a_time_works_off_the_bursts() {
+    assert_holds(&SUITE, "paxos/multi-stress-swarm", 1163);
+}
+
+#[test]
 fn a_deposed_leader_owes_no_answer_to_a_client_that_does_not_retry() {
     let settings = [
         "first-leader=0 check-quorum=false network.latency=10ms",

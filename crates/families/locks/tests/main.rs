@@ -1,5 +1,6 @@
 //! Tests the family's protocols through the registry, as users run them.
 
+mod lemmas;
 mod lost_updates;
 
 use quorate_engine::time::MILLISECOND;

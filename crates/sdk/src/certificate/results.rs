@@ -4,9 +4,10 @@ use super::tree::EventTree;
 use crate::files::hash::Hash;
 use crate::loading::programs;
 use crate::terminal::CliError;
-use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_engine::setup::Settings;
+use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::corrections::Change;
-use quorate_run::run::{RunFailure, RunReport};
+use quorate_run::run::{RunFailure, trace_adjusted_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
 use serde::de::Error;
@@ -18,8 +19,6 @@ use std::fmt::{self, Display};
 
 /// A trace omits the start-up of further nodes, without counting it.
 const NODES_MAX: u32 = 10_000;
-
-type Tracer = fn(&Plan, u64, TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure>;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -50,7 +49,7 @@ impl Results {
     pub(crate) fn of_run(
         plan: &Plan,
         seed: u64,
-        trace_seed: Tracer,
+        adjust: &dyn Fn(&mut Settings),
         run_error: &dyn Fn(RunFailure) -> CliError,
     ) -> Result<(Results, EventTree, VerdictStatus), CliError> {
         programs::require_repetition(plan, "a certificate")?;
@@ -61,7 +60,7 @@ impl Results {
             )));
         }
         let selection = TraceSelection { events_max: u32::MAX as usize, ..TraceSelection::default() };
-        let (report, trace) = trace_seed(plan, seed, selection).map_err(run_error)?;
+        let (report, trace) = trace_adjusted_seed(plan, seed, selection, adjust).map_err(run_error)?;
         if let Some(last) = trace.events.last().filter(|_| trace.omitted_events > 0) {
             return Err(incomplete(format!("the trace is full at {} (256 MiB of messages); shorten the run", last.at)));
         }
@@ -84,6 +83,12 @@ impl Results {
             metrics: metrics.map(|(name, value)| (name.to_string(), MetricValue::of(value))).collect(),
         };
         Ok((results, tree, report.verdict))
+    }
+
+    /// The violated checks that `certified` lacks.
+    pub(crate) fn added_violations(&self, certified: &Results) -> Vec<String> {
+        let added = self.checks.iter().filter(|(name, verdict)| *verdict == "violation" && !certified.checks.contains_key(*name));
+        added.map(|(name, _)| name.clone()).collect()
     }
 
     /// Takes out the checks and metrics that `certified` lacks, since a later version may have added them, and returns their names

@@ -8,14 +8,14 @@ use crate::flags::CertifyFlags;
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::inputs::with_inputs;
 use crate::terminal::{CliError, Format, Status, append_rows, print};
-use quorate_run::run::{simulate, trace_seed};
+use quorate_run::run::simulate;
 
 pub(crate) fn certify_run(loader: &Loader, flags: &CertifyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
     let (plan, texts) = scenario.load_with_texts()?;
     let seed = flags.seed.unwrap_or(plan.seed);
     let run_error = |failure| scenario.run_error(seed, &failure);
-    let (results, tree, verdict) = Results::of_run(&plan, seed, trace_seed, &run_error)?;
+    let (results, tree, verdict) = Results::of_run(&plan, seed, &|_| (), &run_error)?;
     // The certificate of a run that does not repeat would look forged.
     let (second, inputs) = with_inputs(|| simulate(&plan, seed));
     if second.map_err(run_error)?.digest.to_string() != results.digest {

@@ -16,13 +16,11 @@ use crate::loading::Loader;
 use crate::loading::subject::reject_flags;
 use crate::running::inputs::{changes, describe_changes, with_inputs};
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
+use quorate_engine::setup::Settings;
 use quorate_engine::stored::link_syncs_across_crashes;
-use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab_core::corrections::{Change, Correction};
-use quorate_run::run::{RunFailure, RunReport, trace_adjusted_seed, trace_seed};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 
 /// The text lists this many differences, and JSON all.
@@ -126,7 +124,7 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
     };
     let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.to_text()));
     let plan = certificate.scenario.plan(loader, &flags.file, &certificate.version.quorate).inspect_err(mention_version)?;
-    let (run, inputs) = with_inputs(|| Results::of_run(&plan, seed, trace_seed, &run_error));
+    let (run, inputs) = with_inputs(|| Results::of_run(&plan, seed, &|_| (), &run_error));
     let corrections_behind = |changes: &[Change<'_>]| match other_version {
         Some(_) => Correction::behind(changes, Some(&certificate.version.quorate), &plan, seed),
         None => Vec::new(),
@@ -144,14 +142,25 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
         }
     }
     let mut run = run.inspect_err(mention_version)?;
+    let is_same_source = certificate.version.is_same_source(&current);
     if run.0.root != certificate.results.root && run.0.digest == certificate.results.digest {
-        let released = Results::of_run(&plan, seed, trace_with_old_causes, &run_error)?;
-        if released.0.root == certificate.results.root {
-            run = released;
+        // An earlier version had no events for the violations of later checks, and 0.1.0 had other causes.
+        let added_checks = if is_same_source { Vec::new() } else { run.0.added_violations(&certificate.results) };
+        for has_old_causes in [false, true] {
+            let as_released = |settings: &mut Settings| {
+                settings.untraced_checks.clone_from(&added_checks);
+                if has_old_causes {
+                    link_syncs_across_crashes(settings);
+                }
+            };
+            let released = Results::of_run(&plan, seed, &as_released, &run_error)?;
+            if released.0.root == certificate.results.root {
+                run = released;
+                break;
+            }
         }
     }
     let (mut replayed, tree, verdict_of_run) = run;
-    let is_same_source = certificate.version.is_same_source(&current);
     let added = if is_same_source { Vec::new() } else { replayed.remove_additions(&certificate.results) };
     let corrections = corrections_behind(&certificate.results.changes(&replayed, verdict_of_run));
     let differences = certificate.results.differences(&replayed);
@@ -232,9 +241,4 @@ impl Finding {
         }
         if details.is_empty() { text } else { format!("{text}\n{details}") }
     }
-}
-
-/// Traces a run with the causes that the certificates of version 0.1.0 hash.
-fn trace_with_old_causes(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    trace_adjusted_seed(plan, seed, selection, link_syncs_across_crashes)
 }

@@ -60,7 +60,7 @@ const DRAWN_RUNS_MAX: u64 = 1_000;
 
 /// The captions of a page, whose reader may not know how it was made.
 pub(crate) fn page_captions(plan: &Plan, run_info: RunInfo) -> RunInfo {
-    match &*plan.variant {
+    match plan.variant {
         RIGHT_VARIANT => run_info,
         variant => RunInfo { protocol: format!("{} (planted mistake: {variant})", run_info.protocol), ..run_info },
     }

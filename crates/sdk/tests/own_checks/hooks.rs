@@ -1,5 +1,5 @@
 //! Compiles only if the types of all hooks, and what their bodies need, are in the prelude or one step from `quorate::`.
-#![allow(unused_imports)]
+#![allow(unused_imports, reason = "the imports are the test")]
 
 use quorate::costs::{Budget, ForcedWrites};
 use quorate::invariants::NeverFalls;

@@ -47,7 +47,7 @@ enum Event {
     #[fact("answered")]
     Served(OpId),
     /// This never happens.
-    #[allow(dead_code)]
+    #[allow(dead_code, reason = "a check must have a fact that no run announces")]
     Refused,
 }
 

@@ -3,8 +3,8 @@
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
 use quorate::costs::Cost;
 use quorate::job::Job;
-use quorate::options::{OptionError, Options};
-use quorate_derive::Variant;
+use quorate::options::{OptionError, Options, Variants};
+use quorate::prelude::Variant;
 use quorate_engine::time::SECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
@@ -34,6 +34,16 @@ pub enum Mistake {
     /// Every promise restarts the acceptor's election timer, so a candidate that hears nobody keeps the others from campaigning.
     #[variant(caught_by = Cost::Waits.name())]
     PostponeEndlessly,
+    /// A proposer does not set its timer again if that fires while its promise waits for the disk, and so repeats nothing.
+    #[variant(caught_by = Cost::Waits.name())]
+    ForgottenTimer,
+}
+
+impl Mistake {
+    /// The mistake's entry in the protocol registry.
+    pub(super) const fn variant(self) -> Variant {
+        <Mistake as Variants>::VARIANTS[self as usize]
+    }
 }
 
 /// With [`Mistake::StateTtl`]: how long an acceptor remembers a proposal, in wall-clock ns.

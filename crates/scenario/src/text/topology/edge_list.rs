@@ -86,7 +86,7 @@ fn named_ends(row: &[Cell<'_>]) -> Option<[usize; 2]> {
     let is_named =
         |cell: &Cell<'_>, wanted: &[&str]| header_words(cell.text).first().is_some_and(|word| wanted.contains(&&**word));
     let [source, target] = END_WORDS.map(|wanted| row.iter().position(|cell| is_named(cell, wanted)));
-    Some([source?, target?]).filter(|_| !has_value(row))
+    (!has_value(row)).then_some([source?, target?])
 }
 
 /// Whether these are headers such as `u` and `v`, or `city1` and `city2`.

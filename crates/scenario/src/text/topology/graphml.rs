@@ -52,7 +52,7 @@ pub(super) fn parse_graph(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<
             }
             "key" => parser.read_key(&tag)?,
             "edge" => parser.read_edge(&tag)?,
-            _ => drop(parser.content(&tag)?),
+            _ => _ = parser.content(&tag)?,
         }
     }
 }

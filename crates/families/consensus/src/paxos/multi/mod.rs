@@ -29,6 +29,7 @@ mod report;
 pub mod server;
 mod state;
 
+use super::options::Mistake;
 use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::quorums::{self};
@@ -58,6 +59,15 @@ impl Declaration for MultiPaxos {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = judge::CONSISTENCY_CHECKS;
     const MARKS: &'static [&'static str] = marks::ALL;
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::AcceptNoPromise.variant(),
+        Mistake::AcceptorAmnesia.variant(),
+        Mistake::BallotReuse.variant(),
+        Mistake::StateTtl.variant(),
+        Mistake::ForceDecisions.variant(),
+        Mistake::WaitForExtraAcceptor.variant(),
+        Mistake::PostponeEndlessly.variant(),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/steady.toml",

@@ -29,7 +29,7 @@ pub(super) const CHECKS: CostChecks<Paxos> = CostChecks::of::<Model<Node>>(&[
     (Cost::Delays, "without faults, records are forced at once, and each phase ends as soon as a quorum has answered"),
     (
         Cost::Waits,
-        "a repeat waits at most retry-max or the measured round trip, and a new ballot backoff-max, doubled for each earlier refusal",
+        "a repeat has a timer of at most retry-max or the measured round trip, and a new ballot backoff-max, doubled for each earlier refusal",
     ),
 ]);
 
@@ -58,6 +58,11 @@ struct Node {
     restarted_at: Option<Time>,
     /// If the running handler takes a refusal: how many earlier ballots of that proposer were outbid, at most.
     earlier_refusals: Option<usize>,
+    /// The proposer's timer that was set last. A ballot sets its timer just before it logs its promise.
+    last_timer_slot: u8,
+    keys_by_timer_slot: ChunkMap<u8, u32>,
+    /// A proposer's timer that has fired, and was not set again.
+    idle_timer_slot: Option<u8>,
 }
 
 #[derive(Default)]
@@ -127,6 +132,7 @@ impl NodeCosts<Paxos> for Node {
         if starts_handler(event) {
             self.allowance = Allowance::Nothing;
             self.earlier_refusals = None;
+            self.require_timer(judge);
         }
         match event {
             CostEvent::Restart => *self = Node { restarted_at: Some(step.at), caught_up_at: step.at, ..Node::default() },
@@ -145,7 +151,14 @@ impl NodeCosts<Paxos> for Node {
                 (self.caught_up_at, self.allowance) = (step.at, Allowance::CatchUpRequest);
                 self.storage.await_log();
             }
-            CostEvent::TimerSet(timer, delay) => self.arm(step, timer, delay, judge),
+            CostEvent::Timer(Timer::Proposer(slot)) => self.idle_timer_slot = Some(slot),
+            CostEvent::TimerSet(timer, delay) => {
+                if let Timer::Proposer(slot) = timer {
+                    self.last_timer_slot = slot;
+                    self.idle_timer_slot.take_if(|idle| *idle == slot);
+                }
+                self.arm(step, timer, delay, judge);
+            }
             CostEvent::Received(from, message) => self.receive(step.at, from, message),
             CostEvent::Sent(to, message) => self.send(step.options, to, message, judge),
             CostEvent::Appended(record) => self.store(step, record, judge),
@@ -159,6 +172,13 @@ impl Node {
     fn phase(&mut self, key: u32, ballot: Ballot) -> Option<&mut Phase> {
         let instance = self.instances.get_mut(&key).filter(|instance| !instance.is_chosen)?;
         instance.phase.as_mut().filter(|phase| phase.ballot == ballot)
+    }
+
+    /// Without a timer, a proposer would wait for ever after a lost message. Call this between handlers.
+    fn require_timer(&mut self, judge: &mut Judge<'_>) {
+        let Some(key) = self.idle_timer_slot.take().and_then(|slot| self.keys_by_timer_slot.get(&slot)) else { return };
+        let is_awaited = self.instances.get(key).is_some_and(|instance| instance.client_count > 0);
+        judge.require(Cost::Waits, !is_awaited, format_args!("a client waits for key {key}, whose proposer has no timer"));
     }
 
     fn arm(&self, step: &Step<'_>, timer: Timer, delay: Nanos, judge: &mut Judge<'_>) {
@@ -261,6 +281,7 @@ impl Node {
             Record::Promised(_, ballot) => {
                 if ballot.proposer == step.node.0 {
                     instance.start_ballot(step, *ballot, self.restarted_at, judge);
+                    self.keys_by_timer_slot.insert(self.last_timer_slot, *key);
                 }
                 *ballot > std::mem::replace(&mut instance.promised, *ballot)
             }

@@ -23,6 +23,7 @@ mod proposer;
 mod report;
 mod state;
 
+use super::options::Mistake;
 use super::quorums::{self};
 use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
@@ -49,8 +50,15 @@ impl Declaration for Paxos {
     /// Empty, because `report` runs the two history checks itself, so that the client history is built only once.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    /// All but the last, which concerns the elections of Multi-Paxos.
-    const VARIANTS: &'static [Variant] = <Options as quorate::options::Options>::VARIANTS.split_last().expect("a mistake").1;
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::AcceptNoPromise.variant(),
+        Mistake::AcceptorAmnesia.variant(),
+        Mistake::BallotReuse.variant(),
+        Mistake::StateTtl.variant(),
+        Mistake::ForceDecisions.variant(),
+        Mistake::WaitForExtraAcceptor.variant(),
+        Mistake::ForgottenTimer.variant(),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",

@@ -5,6 +5,7 @@ use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
+use crate::paxos::options::Mistake;
 use quorate::candidate_backoff::CandidateBackoff;
 use quorate::machine::{Command, Response};
 use quorate_engine::collections::ChunkSet;
@@ -194,6 +195,7 @@ impl Paxos {
                 ctx.report_backlog("backoff-max", (key, proposer.ballot), 0);
                 return self.start_ballot(ctx, key);
             }
+            Phase::PersistingPromise if ctx.options().mistake == Some(Mistake::ForgottenTimer) => return,
             Phase::PersistingPromise => {}
             _ if !self.open_phases.try_resend(ctx, self.me, key, ctx.options().retry_min) => {}
             Phase::Preparing(promises, _) => {
