@@ -16,7 +16,8 @@ use crate::protocol::actor::Actor;
 use crate::world::schedule::Event;
 use crate::world::{Envelope, NodeStatus};
 
-/// A test bench: a cluster of replicas, with their disks, timers and messages in flight, that the caller steps by hand.
+/// A test bench: a cluster of replicas, with their disks, timers and messages in flight, that the caller steps by hand. A copy
+/// judges no [invariants](crate::actions::Invariant).
 #[derive(Clone)]
 pub struct Bench<A: Actor> {
     world: UntimedWorld<A>,

@@ -27,6 +27,7 @@ extern crate quorate_harness as quorate;
 
 pub mod assumptions;
 mod ballot;
+pub mod ballot_lemmas;
 mod costs;
 mod election_timer;
 #[cfg_attr(test, allow(dead_code, reason = "the unit tests list no protocols"))]

@@ -153,8 +153,8 @@ impl<A: Actor> Checkers<A> {
 }
 
 impl<A: Actor> Clone for Checkers<A> {
+    /// The copy has no invariants, because they need not be `Clone`.
     fn clone(&self) -> Checkers<A> {
-        assert!(self.invariants.is_empty(), "only a search copies a world, and it has no invariants");
         let shared = self.shared.iter().map(|(name, checker)| (*name, checker.boxed_clone())).collect();
         Checkers { shared, invariants: Vec::new() }
     }

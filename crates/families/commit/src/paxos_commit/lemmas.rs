@@ -14,8 +14,8 @@ use crate::lemmas::{Knowledge, Known};
 use crate::{Fact, TxId};
 use quorate::invariants::{Step, require};
 use quorate::prelude::*;
+use quorate_consensus::ballot_lemmas::{Promises, StoredAcceptor};
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
-use quorate_consensus::paxos::lemmas::{Promises, StoredAcceptor};
 
 #[derive(Default)]
 pub(crate) struct Lemmas {

@@ -17,7 +17,7 @@ use super::monitor::Fact;
 use super::options::Quorums;
 use super::replica::Replica;
 use crate::ballot::Ballot;
-use crate::paxos::lemmas::{Promises, StoredAcceptor};
+use crate::ballot_lemmas::{Promises, StoredAcceptor};
 use quorate::dense_map::DenseMap;
 use quorate::invariants::{PerNode, Step, require, require_quorum};
 use quorate::prelude::*;

@@ -8,7 +8,7 @@
 //! | one instance (§2) | [`single`]: one instance per key |
 //! | a sequence of instances (§3) | [`multi`]: one instance per log slot |
 //! | safety requirements (§2.1) | [`monitor`] |
-//! | P1a and P2c (§2.2), step by step | [`lemmas`] |
+//! | P1a and P2c (§2.2), step by step | [`crate::ballot_lemmas`] |
 //! | "a majority of acceptors" (§2.2) | module `quorums`: a majority, unless options set the size for a phase |
 //! | stable storage (§2.5) | log records; a node replies only after its records are durable |
 //!
@@ -19,7 +19,6 @@ pub mod acceptor;
 pub mod ballot;
 pub mod durable;
 mod initial;
-pub mod lemmas;
 pub mod monitor;
 pub mod multi;
 pub mod options;

@@ -14,8 +14,8 @@ use super::message::{Batch, HeartbeatResponse, Message, Proposals, Record, Slot,
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
+use crate::ballot_lemmas::{Promises, StoredAcceptor};
 use crate::paxos::ballot::{Ballot, Proposal};
-use crate::paxos::lemmas::{Promises, StoredAcceptor};
 use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::read_rounds::ReadRounds;
 use quorate::invariants::{PerNode, Reply, Step, Support, require, require_quorum};

@@ -10,8 +10,8 @@
 
 use super::message::{Message, Record};
 use super::node::{Fact, Paxos};
+use crate::ballot_lemmas::{Promises, StoredAcceptor};
 use crate::paxos::ballot::{Ballot, Proposal};
-use crate::paxos::lemmas::{Promises, StoredAcceptor};
 use crate::paxos::monitor::{Digest, ProtocolStep};
 use quorate::invariants::{PerNode, Reply, Step, require, require_quorum};
 use quorate::machine::{Command, Request, Response};

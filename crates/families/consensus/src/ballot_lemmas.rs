@@ -1,7 +1,7 @@
 //! The steps on which the proof of Paxos relies (Lamport, "Paxos made simple", §2.2), for every protocol that is built on it. They
 //! are judged by what a node has received and stored, and not by its own variables. `I` identifies an instance.
 
-use super::ballot::{Ballot, Proposal};
+use crate::ballot::{Ballot, Proposal};
 use quorate::invariants::{require, require_quorum};
 use quorate::prelude::{ChunkMap, NodeId};
 use std::ops::RangeBounds;
