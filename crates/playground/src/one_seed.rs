@@ -108,6 +108,7 @@ fn record(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Trace, Prob
     let mut trace = trace_periods(plan, seed, selection, periods).map_err(|failure| scenario.locate(seed, &failure))?;
     if request.shows_past_only() {
         let no_violation = || Problems::unlocated(format!("past: seed {seed} violates no check at a recorded event"));
+        trace = quorate_trace::with_reported_violations(&trace, &describe_run(plan, report)).into_owned();
         trace.retain_causal_past(trace.first_violation().ok_or_else(no_violation)?);
     }
     Ok(trace)

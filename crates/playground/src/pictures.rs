@@ -12,7 +12,7 @@ use quorate_scenario::escape::one_line;
 use quorate_scenario::plan::Plan;
 use quorate_trace::RunInfo;
 use quorate_trace::diagram::operations::describe_exchange;
-use quorate_trace::excerpt::selection_around;
+use quorate_trace::excerpt::{selection_around, shown_violation};
 use quorate_trace::viewer::viewer_data;
 use serde_json::{Value, json};
 
@@ -24,7 +24,7 @@ const TOPOLOGIES_MAX: usize = 50;
 pub fn viewed_selection(report: &RunReport<'_>, nodes: Option<NodeSet>) -> TraceSelection {
     let outcome = &report.outcome;
     let first = violation_places(report).first().map(|place| place.at);
-    selection_around(outcome, nodes, first.filter(|at| outcome.violations.is_empty() && *at < outcome.ended))
+    selection_around(outcome, nodes, first.filter(|at| shown_violation(outcome).is_none() && *at < outcome.ended))
 }
 
 /// The viewer's data, with the topology, the transport, and the roles and violations that only the report knows.

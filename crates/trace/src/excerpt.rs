@@ -4,12 +4,13 @@
 use crate::arrows::Arrow;
 use crate::lanes::{LANES_MAX, partition_bars};
 use crate::program::{has_programs, is_logged_line, replica_count};
-use crate::recorded_period;
 use crate::states::{count_states, is_status_change};
+use crate::{LEMMAS, recorded_period};
 use quorate_engine::Violation;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
+use quorate_engine::finding::Status;
 use quorate_engine::link::DropCause;
 use quorate_engine::message::MessagePurpose;
 use quorate_engine::outcome::Outcome;
@@ -34,6 +35,13 @@ pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelectio
     selection_around(outcome, nodes, None)
 }
 
+/// The recorded violation that pictures show. A message that left too early may long precede the harm, which reports name first.
+pub fn shown_violation(outcome: &Outcome) -> Option<&Violation> {
+    let has_harm = outcome.findings.iter().any(|finding| finding.status == Status::Violated && finding.check != LEMMAS);
+    let violations = outcome.violations.iter().filter(|violation| violation.broken.property != LEMMAS || !has_harm);
+    violations.min_by_key(|violation| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&violation.broken.property))
+}
+
 /// Like [`selection_for`], but an interval includes `focus`.
 pub fn selection_around(outcome: &Outcome, nodes: Option<NodeSet>, focus: Option<Time>) -> TraceSelection {
     let whole_run = TraceSelection { nodes, ..TraceSelection::default() };
@@ -42,9 +50,7 @@ pub fn selection_around(outcome: &Outcome, nodes: Option<NodeSet>, focus: Option
     if outcome.events <= events_max {
         return whole_run;
     }
-    // A message that left too early may long precede the harm, which reports name first.
-    let is_action = |violation: &&Violation| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&violation.broken.property);
-    let violation = outcome.violations.iter().min_by_key(is_action).map(|violation| violation.at);
+    let violation = shown_violation(outcome).map(|violation| violation.at);
     let first_fault = outcome.strikes.iter().filter_map(|strike| strike.first).min();
     let first_operation = outcome.operations.iter().filter_map(|operation| operation.invoked()).min();
     // Estimate how much time fits into the trace, assuming a constant event rate.

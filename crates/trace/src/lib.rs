@@ -70,13 +70,22 @@ pub(crate) fn recorded_period(trace: &Trace) -> (Time, Time) {
     (start, end)
 }
 
+/// The check that judges each step of a proof. It fails early and often, so pictures explain it only if nothing else has failed.
+const LEMMAS: &str = "lemmas";
+
 /// Removes the violations that are not among the run's failures, if it has any. A shrunk run may violate other checks before the one
 /// that its story and diagram must explain.
-pub(crate) fn with_reported_violations<'a>(trace: &'a Trace, run_info: &RunInfo) -> Cow<'a, Trace> {
+pub fn with_reported_violations<'a>(trace: &'a Trace, run_info: &RunInfo) -> Cow<'a, Trace> {
     let is_kept = |event: &TraceEvent| {
         let TraceEventKind::Violation(violation) = event.kind else { return true };
         let violation = trace.violation(violation);
-        run_info.failures.iter().any(|(name, evidence)| name == violation.property || evidence.contains(&violation.evidence))
+        let is_about_it =
+            |(name, evidence): &(String, String)| name == violation.property || evidence.contains(&violation.evidence);
+        if violation.property == LEMMAS {
+            run_info.failures.iter().all(is_about_it)
+        } else {
+            run_info.failures.iter().any(is_about_it)
+        }
     };
     if run_info.failures.is_empty() || trace.events.iter().all(is_kept) {
         return Cow::Borrowed(trace);

@@ -146,13 +146,14 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         let (_, earlier) = trace_seed(&plan, seed, before).map_err(run_error)?;
         trace.omitted_events += earlier.events.len() as u64 + earlier.omitted_events;
     }
+    let run_info = describe_run(&plan, &report);
     if flags.past {
+        trace = quorate_trace::with_reported_violations(&trace, &run_info).into_owned();
         let Some(violation) = trace.first_violation() else {
             return Err(CliError::Input(format!("--past: seed {seed} has no violation among the recorded events")));
         };
         trace.retain_causal_past(violation);
     }
-    let run_info = describe_run(&plan, &report);
     let text = match flags.output_format() {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Text => tell_run(&trace, &run_info, &report),
