@@ -67,7 +67,9 @@ export class Inspector {
     const last = run.steps[index], text = step ? run.describe(step) : last ? `After the step at ${formatTime(last.at)}: ${run.describe(last)}` : 'Before the first step';
     const found = run.violations.filter(({ at, evidence }) => at === time && evidence !== undefined);
     const verdicts = found.map(({ check, evidence }) => `${check} is violated${evidence ? `: ${evidence}` : ''}. `);
-    fill(this.#sentence, element('b', `${formatTime(time)} `), verdicts, text);
+    // A step that tells of a violation itself has the one that reports name first.
+    const hasOwnViolation = step && run.violations.some((violation) => violation.step === step && violation.evidence === undefined);
+    fill(this.#sentence, element('b', `${formatTime(time)} `), ...(hasOwnViolation && found.length ? [`${text}. `, verdicts] : [verdicts, text]));
     const inFlight = run.messages.filter(({ sender, receiver, endAt, isPending }) => sender.index <= index && (receiver ? receiver.index > index : isPending || endAt > time));
     const messages = [...new Set([chosen, step?.input, ...step?.sent ?? [], ...inFlight])].filter((message) => message !== undefined);
     const open = new Set(run.data.operations.filter(({ from, until }) => from <= time && time <= until).map(({ id }) => id));
