@@ -1,5 +1,6 @@
 //! What the pictures of the playground and of the command need both from a run's report and from its trace.
 
+use quorate_engine::collections::CompactSort;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet};
@@ -35,13 +36,18 @@ pub fn viewed_run(report: &RunReport<'_>, trace: &Trace, run_info: &RunInfo) -> 
         lane["role"] = role.into();
     }
     let violations = data["violations"].as_array_mut().expect("the viewer's data lists the violations");
-    for ViolationPlace { check, at, node } in violation_places(report) {
+    let places = violation_places(report);
+    for &ViolationPlace { check, at, node } in &places {
         if violations.iter().all(|recorded| recorded["check"] != check) {
             let failure = run_info.failures.iter().find(|(name, _)| name == check);
             let evidence = failure.and_then(|(_, evidence)| evidence.lines().next()).map(one_line);
             let node = node.map(|node| node.0);
             violations.push(json!({ "check": check, "at": at.0, "node": node, "step": null, "evidence": evidence }));
         }
+    }
+    // A mark knows only its time, and leads to the first violation of that instant.
+    for simultaneous in violations.chunk_by_mut(|one, other| one["at"] == other["at"]) {
+        simultaneous.compact_sort_by_key(|violation| places.iter().position(|place| violation["check"] == place.check));
     }
     data["topologies"] = topologies(&report.outcome).into();
     if report.plan.network.has_tcp() {

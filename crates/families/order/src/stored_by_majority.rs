@@ -3,7 +3,7 @@
 
 use crate::MessageId;
 use quorate::dense_map::DenseMap;
-use quorate::invariants::{Support, require};
+use quorate::invariants::Support;
 use quorate::prelude::*;
 
 pub(crate) const STORED_BY_MAJORITY: &str = "stored-by-majority";
@@ -37,30 +37,49 @@ pub(crate) struct Copies {
     holders: DenseMap<MessageId, Support<Slot>>,
     /// By process and channel, then by sequence number.
     undelivered: ChunkMap<(NodeId, u32), ChunkMap<u64, MessageId>>,
+    /// A process's next message or reply reports its first delivery without a majority.
+    early_deliveries: ChunkMap<NodeId, String>,
+}
+
+impl Copies {
+    fn verdict<A: Actor>(&self, step: &Step<'_, A>) -> Result<(), String> {
+        // A liar can make up an acknowledgement.
+        self.early_deliveries.get(&step.node).filter(|_| step.byzantine.is_empty()).cloned().map_or(Ok(()), Err)
+    }
 }
 
 impl<A: Sequencing> Invariant<A> for Copies {
-    fn check_record(&mut self, step: &Step<'_, A>, record: &A::Record) -> Result<(), String> {
+    fn note(&mut self, step: &Step<'_, A>, input: &Input<'_, A>) {
+        let (Input::Durable(record), node) = (input, step.node) else { return };
         match A::logged(step.options, record) {
             Some(Logged::Accepted(slot, id)) => {
-                self.undelivered.entry((step.node, slot.0)).or_default().insert(slot.1, id);
-                if A::replicas(step.options, slot.0).is_none_or(|replicas| replicas.contains(&step.node)) {
-                    self.holders.get_or_insert_default(id).add(slot, step.node);
+                self.undelivered.entry((node, slot.0)).or_default().insert(slot.1, id);
+                if A::replicas(step.options, slot.0).is_none_or(|replicas| replicas.contains(&node)) {
+                    self.holders.get_or_insert_default(id).add(slot, node);
                 }
             }
-            // A liar can make up an acknowledgement.
-            Some(Logged::DeliveredUpto((channel, upto))) if step.byzantine.is_empty() => {
+            Some(Logged::DeliveredUpto((channel, upto))) => {
                 let replica_count = A::replicas(step.options, channel).map_or(step.nodes, |replicas| replicas.len() as u32);
-                let undelivered = self.undelivered.entry((step.node, channel)).or_default();
+                let Some(undelivered) = self.undelivered.get_mut(&(node, channel)) else { return };
                 while let Some(delivered) = undelivered.first_entry().filter(|entry| *entry.key() <= upto) {
                     let (number, id) = delivered.remove_entry();
                     let count = self.holders.get(&id).map_or(0, |holders| holders.nodes(&(channel, number)).len()) as u32;
-                    let reason = format_args!("only {count} of {replica_count} replicas have stored {id} as number {number}");
-                    require(count >= majority(replica_count), reason)?;
+                    if count < majority(replica_count) {
+                        self.early_deliveries.entry(node).or_insert_with(|| {
+                            format!("it delivered {id} as number {number} at {}, when only {count} of {replica_count} replicas had stored it", step.at)
+                        });
+                    }
                 }
             }
-            _ => {}
+            None => {}
         }
-        Ok(())
+    }
+
+    fn check_message(&mut self, step: &Step<'_, A>, _: NodeId, _: &A::Message) -> Result<(), String> {
+        self.verdict(step)
+    }
+
+    fn check_reply(&mut self, step: &Step<'_, A>, _: &Reply<'_, A>) -> Result<(), String> {
+        self.verdict(step)
     }
 }
