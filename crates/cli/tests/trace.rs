@@ -165,18 +165,18 @@ fn a_diagram_shows_what_happened() {
     }
 }
 
-/// In this variant, followers truncate entries that do not conflict with the leader's message. Of the run's 120 messages, the
+/// In this variant, followers truncate entries that do not conflict with the leader's message. Of the run's 39 messages, the
 /// diagram shows only the five that led to the violation.
 #[test]
 #[ignore = "slow: the labels are those of one whole run of a swarm"]
 fn the_diagram_shows_only_the_causes_of_a_violation() {
     let svg =
-        run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--set", "draw=false", "--seed", "4"], &[]);
+        run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--set", "draw=false", "--seed", "8"], &[]);
     for label in [
-        ">truncated its log from entry 9 in term 1<",
+        ">truncated its log from entry 2 in term 1<",
         ">leader, term 1<",
         ">committed-kept is violated here<",
-        "5 of 120 messages that led to it",
+        "5 of 39 messages that led to it",
     ] {
         assert!(svg.contains(label), "{label}: {svg}");
     }

@@ -62,7 +62,7 @@ impl<'a> Sheet<'a> {
                 records.needs_usual_names |= needs_usual_names;
                 fits(&mut records).then_some(records)
             };
-            let mut remaining = readings.iter().filter(|reading| !reading.starts_in_title());
+            let mut remaining = readings.iter().filter(|reading| !reading.starts_in_title() && !reading.starts_in_sentence());
             if let Some((reading, records)) = remaining.find_map(|reading| Some((reading, fitting(reading)?))) {
                 let rival = remaining.find(|other| reading.is_as_likely_as(other) && fitting(other).is_some());
                 warnings.extend(rival.map(|rival| reading.ambiguity(rival)));
@@ -283,6 +283,13 @@ impl<'a> Reading<'_, 'a> {
         let profile = &self.head.profile;
         let is_other = |row: &HeadRow<'_>| filled(&row.cells).count() < profile.usual_width() && !profile.is_record(&row.cells);
         rows.next().is_some_and(is_other) && rows.next().is_some_and(|row| row.follows_gap)
+    }
+
+    /// Whether the first row has more words than any other, above an empty line, and no value tells the rows apart.
+    fn starts_in_sentence(&self) -> bool {
+        let is_narrower = |row: &HeadRow<'_>| row.cells.len() < self.first.cells.len() && !has_value(&row.cells);
+        let is_above_gap = self.rest.first().is_some_and(|row| row.follows_gap);
+        self.separator() == Some(SPACES) && !has_value(&self.first.cells) && is_above_gap && self.rest.iter().all(is_narrower)
     }
 
     /// Orders the readings that do not fit. A full header comes first, then one above a record, and a likely title last.
