@@ -41,7 +41,6 @@ RARE_FUNCTIONS = [
     r"quorate_scenario\d+text\d+topology\d+graph\d+parse_graph",
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     r"quorate_scenario\d+text\d+matrix4file\d+parse_measurements",
-    r"quorate_scenario\d+text\d+samples\d+parse_sample_file",
     r"^_RNvM\w{0,40}quorate_scenario4text5cells5sheet\w*5Sheet7records$",
     r"^_RNv\w{0,40}quorate_scenario4text5cells(5dates|4ping|6values|8comments)",
     r"^_RINv\w{0,40}quorate_scenario4text5cells6source\w*16read_unambiguous",
