@@ -69,6 +69,7 @@ RARE_FUNCTIONS = [
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
+    r"^_RNvX\w{0,40}quorate_check12linearizable8shortcut\w*18SearchWithShortcut\w*9DynSearch3run$",
     # Random faults, TCP, and given states.
     r"^_RNvM\w{0,40}quorate_engine6config7nemesis\w*7Nemesis15schedule_around$",
     r"^_RNv\w{0,40}quorate_engine6config7nemesis(6preset13expand_preset|9triggered\w*7Reactor(5react|12start_branch|6admits))$",
@@ -118,7 +119,7 @@ def read_registry(module: Module) -> dict[str, Entry]:
         assert functions, "the registry does not have the expected layout"
         return functions
 
-    layout = struct.unpack("<12I", module.content(module.spans[REGISTRY_LAYOUT]))
+    layout = struct.unpack("<13I", module.content(module.spans[REGISTRY_LAYOUT]))
     families, protocols, entry_bytes, name, run, trace, explore, replay, validate, *parsing = layout
 
     def read_entry(entry: int) -> Entry:

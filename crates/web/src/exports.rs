@@ -27,6 +27,7 @@ static QUORATE_REGISTRY_LAYOUT: RegistryLayout = RegistryLayout {
     unused_offsets: [offset_of!(Protocol, explore), offset_of!(Protocol, replay)],
     validate_offset: offset_of!(Protocol, validate),
     parsing_offsets: [
+        offset_of!(Protocol, cases),
         offset_of!(Protocol, declare_rules),
         offset_of!(Protocol, counts_values),
         offset_of!(Protocol, is_unrepeatable),
@@ -45,7 +46,7 @@ struct RegistryLayout {
     unused_offsets: [usize; 2],
     validate_offset: usize,
     /// The functions that the parser calls, perhaps before the page knows which protocol it needs.
-    parsing_offsets: [usize; 3],
+    parsing_offsets: [usize; 4],
 }
 
 /// Returns a buffer of `length` bytes for the next request.
