@@ -285,11 +285,16 @@ impl<'a> Reading<'_, 'a> {
         rows.next().is_some_and(is_other) && rows.next().is_some_and(|row| row.follows_gap)
     }
 
-    /// Whether the first row has more words than any other, above an empty line, and no value tells the rows apart.
+    /// Whether the first row has more words than any other, above an empty line, and no value tells the rows apart. A row is data if
+    /// one of its first two words recurs below, as with the only edge that has a label.
     fn starts_in_sentence(&self) -> bool {
         let is_narrower = |row: &HeadRow<'_>| row.cells.len() < self.first.cells.len() && !has_value(&row.cells);
-        let is_above_gap = self.rest.first().is_some_and(|row| row.follows_gap);
-        self.separator() == Some(SPACES) && !has_value(&self.first.cells) && is_above_gap && self.rest.iter().all(is_narrower)
+        let Some(next) = self.rest.first().filter(|row| row.follows_gap) else { return false };
+        let is_in_first_row = |word: &str| self.first.cells.iter().take(2).any(|cell| cell.text == word);
+        self.separator() == Some(SPACES)
+            && !has_value(&self.first.cells)
+            && self.rest.iter().all(is_narrower)
+            && !self.head.sheet.text[next.start..].split_whitespace().any(is_in_first_row)
     }
 
     /// Orders the readings that do not fit. A full header comes first, then one above a record, and a likely title last.

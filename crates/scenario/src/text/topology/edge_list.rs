@@ -143,6 +143,7 @@ mod tests {
             "Roads, 2024\n\nSource,Target\nNew York,Los Angeles\nLos Angeles,San Diego\n",
             "a b\nb c\n",
             "Export of May\n\na b\nb c\n",
+            "a b friend\n\nb c\n",
             ",0,1\n0,0,1\n1,1,2\n",
             "(0, 0);(0, 1)\n(0, 1);(1, 1)\n",
             "node1 node2\nnode2 node3\n",
