@@ -1,6 +1,6 @@
 //! Compares [`Arrivals`] with an oracle that keeps the updates of every replica at every instant.
 
-use super::arrivals::{Arrivals, Input};
+use super::arrivals::{Arrivals, HEADLINE_CATCH_UP, HeadlineWaits, Input};
 use crate::base::id::{NodeId, NodeSet, OpId};
 use crate::base::random::StreamKey;
 use crate::base::time::Time;
@@ -160,9 +160,9 @@ fn spreads_arrivals_and_catch_ups_agree_with_the_oracle() {
         Query::CatchUp { replicas: some.clone(), since },
         Query::Spread { replicas: None, share: (1, 1), period: period.clone(), is_since_request: false },
         Query::Spread { replicas: None, share: (2, 3), period: Time(10)..Time(90), is_since_request: false },
-        Query::Arrivals { replicas: None, period: period.clone(), is_since_request: false },
-        Query::Arrivals { replicas: some.clone(), period: Time(10)..Time(90), is_since_request: false },
-        Query::Spread { replicas: some, share: (1, 1), period, is_since_request: false },
+        Query::Spread { replicas: some.clone(), share: (1, 1), period: period.clone(), is_since_request: false },
+        Query::Arrivals { replicas: None, period, is_since_request: false },
+        Query::Arrivals { replicas: some, period: Time(10)..Time(90), is_since_request: false },
     ];
     for seed in 0..effort(20, 2_000) {
         let (mut counter, compares_states) = (0, seed % 2 == 0);
@@ -170,8 +170,10 @@ fn spreads_arrivals_and_catch_ups_agree_with_the_oracle() {
             counter += 1;
             (StreamKey::new(1, 2).draw(seed, counter) % bound as u64) as u32
         };
+        // A query of first arrivals keeps updates from being retired.
+        let queries = &queries[..if seed % 4 < 2 { queries.len() } else { 5 }];
         let (mut arrivals, mut oracle) =
-            (Arrivals::new(&queries, false, NODES as u32, compares_states).unwrap(), Oracle::default());
+            (Arrivals::new(queries, false, NODES as u32, compares_states).unwrap(), Oracle::default());
         // Below 512, the summaries keep every value.
         for now in (0..END.0).map(Time) {
             for _ in 0..draw(5) {
@@ -195,4 +197,59 @@ fn spreads_arrivals_and_catch_ups_agree_with_the_oracle() {
             assert_eq!(answer, oracle.answer(query), "seed {seed}: {query:?}");
         }
     }
+}
+
+/// Overwrites three keys in a log, of which each replica holds a prefix. Replicas restart with an older prefix, and are cut off.
+/// Returns the headline measures, and the steps that they took.
+fn follow_log(update_count: u32, has_partitions: bool, seed: u32, queries: &[Query]) -> (HeadlineWaits, u64) {
+    const KEYS: u32 = 3;
+    let mut counter = 0;
+    let mut draw = |bound: u32| {
+        counter += 1;
+        (StreamKey::new(3, 4).draw(seed, counter) % u64::from(bound)) as u32
+    };
+    let mut arrivals = Arrivals::new(queries, true, NODES as u32, false).unwrap();
+    arrivals.keeps_headline_waits = true;
+    let mut is_connected = [true; NODES];
+    for update in 0..update_count {
+        let (now, operation, node) = (Time(update.into()), OpId(update), NodeId(draw(NODES as u32)));
+        let mut inputs = vec![Input::Accepted(operation, update)];
+        inputs.extend(update.checked_sub(KEYS).map(|old| Input::Replaced { old, new: update }));
+        let prefix = match draw(8) {
+            0 => {
+                inputs.extend([Input::Left(node), Input::Joined(node), Input::CatchUp(HEADLINE_CATCH_UP)]);
+                draw(update + 1)
+            }
+            1 if has_partitions => {
+                is_connected[node.index()] ^= true;
+                inputs.extend([Input::Connected(node, is_connected[node.index()]), Input::CatchUp(HEADLINE_CATCH_UP)]);
+                0
+            }
+            // Long stretches without progress let all connected replicas fall behind.
+            _ if has_partitions && update / 50 % 2 == 1 => draw(update + 1),
+            _ => update + 1,
+        };
+        inputs.extend((prefix.saturating_sub(KEYS)..prefix).map(|held| Input::Applied(node, held)));
+        inputs.into_iter().for_each(|input| arrivals.add(now, input));
+        if draw(10) > 0 && prefix > update {
+            arrivals.acknowledge(now, operation, [update].into_iter());
+        }
+    }
+    let waits = arrivals.finish_headlines(&[], Time(update_count.into()));
+    (waits, arrivals.step_count())
+}
+
+#[test]
+fn retiring_updates_changes_no_headline() {
+    let prevents_retirement = [Query::Arrivals { replicas: None, period: Time::ZERO..Time::NEVER, is_since_request: false }];
+    for seed in 0..effort(20, 2_000) {
+        let [retiring, keeping] = [&[][..], &prevents_retirement].map(|queries| follow_log(400, true, seed, queries).0);
+        assert_eq!(retiring, keeping, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_restart_takes_no_steps_for_updates_that_have_spread_and_are_replaced() {
+    let [short, long] = [1_000, 10_000].map(|update_count| follow_log(update_count, false, 0, &[]).1);
+    assert!(long < 12 * short, "{short} and {long} steps");
 }

@@ -61,7 +61,11 @@ pub(super) struct Arrivals {
     starts: Vec<Time>,
     /// The operation of each update.
     operations: Vec<OpId>,
+    /// Until [`Arrivals::close`], those of retired updates are in `retired`.
     acknowledged: ChunkSet<Acknowledgement>,
+    retired: Vec<Acknowledgement>,
+    /// Whether a replica has joined, left, or changed its connection in this instant.
+    has_regrouped: bool,
     acknowledged_operation_count: u32,
     /// The acknowledged operations that have no update so far, each with its position and time.
     without_update: ChunkMap<OpId, (u32, Time)>,
@@ -136,6 +140,8 @@ impl Arrivals {
             starts: Vec::new(),
             operations: Vec::new(),
             acknowledged: ChunkSet::new(),
+            retired: Vec::new(),
+            has_regrouped: false,
             acknowledged_operation_count: 0,
             without_update: ChunkMap::new(),
             watchers,
@@ -146,6 +152,11 @@ impl Arrivals {
             overwrites: Overwrites::default(),
             node_count: nodes,
         })
+    }
+
+    #[cfg(test)]
+    pub(super) fn step_count(&self) -> u64 {
+        self.holdings.step_count
     }
 
     #[inline]
@@ -161,7 +172,12 @@ impl Arrivals {
             Input::Accepted(operation, update) if update as usize == self.starts.len() => self.add_update(operation, update),
             Input::Accepted(..) => {}
             Input::Applied(node, update) => self.holdings.apply(node, update),
-            Input::Replaced { old, new } => self.holdings.replace(old, new),
+            Input::Replaced { old, new } => {
+                if self.holdings.is_retired(new) && !self.holdings.is_retired(old) {
+                    self.revive_all();
+                }
+                self.holdings.replace(old, new);
+            }
             Input::Published(node, digest) => {
                 self.published_at = now;
                 self.blur.iter_mut().for_each(|blur| blur.change_count += 1);
@@ -175,13 +191,17 @@ impl Arrivals {
                 self.holdings.leave(node);
                 self.note_live_count();
             }
-            Input::Connected(node, is_connected) => self.holdings.set_connected(node, is_connected),
+            Input::Connected(node, is_connected) => {
+                self.holdings.set_connected(node, is_connected);
+                self.has_regrouped = true;
+            }
             Input::CatchUp(query_index) => self.start_catch_up(query_index),
         }
         self.count_changes();
     }
 
     fn note_live_count(&mut self) {
+        self.has_regrouped = true;
         if self.blur.is_some() {
             self.overwrites.note_live_count(self.now, self.holdings.counts.live_count);
         }
@@ -190,6 +210,7 @@ impl Arrivals {
     /// Ends the last instant, and dates back the updates that were seen to be overwritten.
     fn close(&mut self) {
         self.advance(Time::NEVER);
+        self.acknowledged.extend(self.retired.drain(..));
         for watcher in self.watchers.iter_mut().filter(|watcher| watcher.own.is_none() && self.blur.is_some()) {
             let Goal::Spread(spread) = &mut watcher.goal else { continue };
             for (update, end) in (0..).zip(&mut spread.ends) {
@@ -210,12 +231,16 @@ impl Arrivals {
     pub(super) fn acknowledge(&mut self, now: Time, operation: OpId, updates: impl Iterator<Item = u32>) {
         let position = self.acknowledged_operation_count;
         self.acknowledged_operation_count += 1;
-        let count_before = self.acknowledged.len();
+        let mut has_update = false;
         for update in updates {
-            self.acknowledged.insert((position, update));
+            has_update = true;
+            match self.holdings.is_retired(update) {
+                true => self.retired.push((position, update)),
+                false => _ = self.acknowledged.insert((position, update)),
+            }
             self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.acknowledge(update));
         }
-        if self.acknowledged.len() == count_before {
+        if !has_update {
             self.without_update.insert(operation, (position, now));
         }
     }
@@ -324,18 +349,66 @@ impl Arrivals {
         self.acknowledged.extend(acknowledged.map(|(position, _)| (position, update)));
         self.operations.push(operation);
         self.holdings.add_update();
+        let mut has_reopened = false;
         for watcher in &mut self.watchers {
             watcher.own.iter_mut().for_each(|own| own.counts.by_update.push(0));
             match (&mut watcher.goal, acknowledged) {
                 (Goal::Spread(spread), _) => spread.ends.push(None),
                 (Goal::CatchUp(catch_up), Some((position, _))) => {
                     // No replica held the update, so the catch-ups since its acknowledgement have not ended after all.
-                    catch_up.ends.truncate(catch_up.starts.partition_point(|(_, needed)| *needed <= position));
+                    let unaffected_count = catch_up.starts.partition_point(|(_, needed)| *needed <= position);
+                    has_reopened |= catch_up.ends.len() > unaffected_count;
+                    catch_up.ends.truncate(unaffected_count);
                     catch_up.verified_until = catch_up.verified_until.min((position, 0));
                 }
                 (Goal::CatchUp(_), None) => {}
             }
         }
+        // An earlier catch-up may need a retired update, but not its replacement.
+        if has_reopened {
+            self.revive_all();
+        }
+    }
+
+    /// Retires each update that has spread, if every catch-up that is open or to come also needs a replacement of it. A replica
+    /// that holds the replacement holds the update too, so the catch-up ends at the same time without the update.
+    fn retire_replaced(&mut self) {
+        let goals = || self.watchers.iter().map(|watcher| &watcher.goal);
+        let needed_by_all = goals().filter_map(Goal::least_needed).min().unwrap_or(u32::MAX);
+        for (_, update) in self.acknowledged.range(..(needed_by_all, 0)) {
+            self.holdings.retire_replaced(*update, |update| goals().all(|goal| goal.is_finished_with(update)));
+        }
+        let is_retired = |(_, update): &Acknowledgement| self.holdings.is_retired(*update);
+        self.retired.extend(self.acknowledged.iter().copied().filter(is_retired));
+        self.acknowledged.retain(|acknowledgement| !is_retired(acknowledgement));
+        self.count_changes();
+    }
+
+    /// The headline's catch-up does not wait for a replacement that only cut-off replicas hold, but the connected ones may differ in
+    /// what it has replaced. Only a regrouping can take an update from all connected replicas.
+    #[inline(never)]
+    fn review_retirements(&mut self) {
+        let Holdings { counts, cut_off, .. } = &self.holdings;
+        let is_split = cut_off.live_count > 0 && counts.live_count - cut_off.live_count > 1;
+        let has_no_connected_holder = |update: u32| counts.by_update[update as usize] == cut_off.by_update[update as usize];
+        let mut replacements = self.acknowledged.iter().filter(|(_, update)| self.holdings.stands_for_retired(*update));
+        if is_split && replacements.any(|(_, update)| has_no_connected_holder(*update)) {
+            self.revive_all();
+        } else if !is_split && self.first_arrivals.is_empty() {
+            self.retire_replaced();
+        }
+    }
+
+    #[cold]
+    fn revive_all(&mut self) {
+        self.holdings.revive_all();
+        self.acknowledged.extend(self.retired.drain(..));
+        for watcher in &mut self.watchers {
+            if let Goal::CatchUp(catch_up) = &mut watcher.goal {
+                catch_up.verified_until = (0, 0);
+            }
+        }
+        self.count_changes();
     }
 
     #[inline]
@@ -373,12 +446,15 @@ impl Arrivals {
             None => self.holdings.settle(),
         }
         self.count_changes();
+        if std::mem::take(&mut self.has_regrouped) {
+            self.review_retirements();
+        }
         self.first_arrivals.iter_mut().for_each(|arrivals| arrivals.end_instant(self.now, &self.holdings));
         for Watcher { own, goal, query_index } in &mut self.watchers {
             let counts = own.as_ref().map_or(&self.holdings.counts, |own| &own.counts);
             match goal {
                 _ if counts.live_count == 0 => {}
-                Goal::Spread(spread) => spread.end_instant(self.now, counts),
+                Goal::Spread(spread) => spread.end_instant(self.now, counts, &self.holdings),
                 Goal::CatchUp(catch_up) => {
                     let cut_off = (*query_index == HEADLINE_CATCH_UP).then_some(&self.holdings.cut_off);
                     catch_up.end_instant(self.now, counts, cut_off, &self.acknowledged);
@@ -418,9 +494,24 @@ impl Watcher {
     }
 }
 
+impl Goal {
+    /// The number of acknowledged operations that the earliest open catch-up needs.
+    fn least_needed(&self) -> Option<u32> {
+        let Goal::CatchUp(catch_up) = self else { return None };
+        catch_up.starts.get(catch_up.ends.len()).map(|(_, needed)| *needed)
+    }
+
+    fn is_finished_with(&self, update: u32) -> bool {
+        match self {
+            Goal::Spread(spread) => spread.ends[update as usize].is_some(),
+            Goal::CatchUp(_) => true,
+        }
+    }
+}
+
 impl Spread {
     #[inline]
-    fn end_instant(&mut self, now: Time, counts: &HolderCounts) {
+    fn end_instant(&mut self, now: Time, counts: &HolderCounts, holdings: &Holdings) {
         if counts.gained.is_empty() && !counts.has_shrunk {
             return;
         }
@@ -429,12 +520,15 @@ impl Spread {
             (1, 1) => live_count,
             (part, whole) => (u128::from(live_count) * u128::from(part)).div_ceil(whole.into()) as u32,
         };
-        // A replica that has left may have been the last to lack any update.
-        let all_updates = 0..if counts.has_shrunk { self.ends.len() as u32 } else { 0 };
-        for update in counts.gained.iter().copied().chain(all_updates) {
+        let mut end_if_spread = |update: u32| {
             if counts.by_update[update as usize] >= needed {
                 self.ends[update as usize].get_or_insert(now);
             }
+        };
+        counts.gained.iter().copied().for_each(&mut end_if_spread);
+        // A replica that has left may have been the last to lack any update.
+        if counts.has_shrunk {
+            holdings.unretired_updates().for_each(end_if_spread);
         }
     }
 }

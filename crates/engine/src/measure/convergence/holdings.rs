@@ -1,5 +1,8 @@
 //! Tracks which replicas hold which updates at each instant. [`super::updates`] judges the final state, and so can ignore an update
 //! once it is overwritten. Here, a replica holds an overwritten update as soon as it holds a replacement.
+//!
+//! A restart would then take time for all updates of the run. So an overwritten update can be *retired*: it leaves all counts, and
+//! a replica that gets its replacement does not get it. [`Holdings::revive_all`] makes up for that.
 
 use super::recent_spreads::RecentSpreads;
 use crate::base::collections::{ChunkSet, HashSet};
@@ -84,6 +87,8 @@ pub(super) struct Holdings {
     is_live: Vec<bool>,
     /// One row for every 64 updates, with one word for each node.
     bits: Vec<u64>,
+    /// One word for each row. Invariant: all that a retired update has replaced is retired too.
+    retired: Vec<u64>,
     /// For each update, those that it has replaced on some replica.
     replaced: Vec<Vec<u32>>,
     /// The same, as pairs (old, new). Never iterated.
@@ -129,6 +134,7 @@ impl Holdings {
         if self.replaced.len().is_multiple_of(64) {
             let row = self.row_count();
             self.bits.resize(self.bits.len() + self.is_live.len(), 0);
+            self.retired.push(0);
             self.states.iter_mut().flat_map(|states| &mut states.open_rows).for_each(|rows| rows.push(row));
         }
         self.replaced.push(Vec::new());
@@ -145,7 +151,7 @@ impl Holdings {
         }
         self.cut_off.count(if is_connected { Change::Left } else { Change::Joined });
         for row in 0..self.row_count() {
-            for update in updates_in(row, self.word(node, row)) {
+            for update in updates_in(row, self.counted_word(node, row)) {
                 let count = &mut self.cut_off.by_update[update as usize];
                 *count = if is_connected { *count - 1 } else { *count + 1 };
             }
@@ -161,6 +167,7 @@ impl Holdings {
     }
 
     pub(super) fn replace(&mut self, old: u32, new: u32) {
+        debug_assert!(self.is_retired(old) || !self.is_retired(new), "update {new} is retired, but {old} is not");
         if !self.replacements.insert((old, new)) {
             return;
         }
@@ -266,13 +273,13 @@ impl Holdings {
         }
     }
 
-    /// Returns whether the update is new to the node.
+    /// Returns whether the update is new to the node, and not retired.
     #[inline(always)]
     fn give_alone(&mut self, node: NodeId, update: u32) -> bool {
         self.step_count += 1;
         let position = self.position(node, update / 64);
         let (word, bit) = (&mut self.bits[position], 1 << (update % 64));
-        let is_new = *word & bit == 0;
+        let is_new = (*word | self.retired[update as usize / 64]) & bit == 0;
         *word |= bit;
         if is_new && self.is_live[node.index()] {
             self.note(node, Change::Gained(update));
@@ -294,8 +301,70 @@ impl Holdings {
 
     fn log_each_held(&mut self, node: NodeId, change: impl Fn(u32) -> Change) {
         for row in 0..self.row_count() {
-            updates_in(row, self.word(node, row)).for_each(|update| self.note(node, change(update)));
+            updates_in(row, self.counted_word(node, row)).for_each(|update| self.note(node, change(update)));
         }
+    }
+
+    /// Retires all that `update` has replaced, directly or not. Does nothing unless it and all of those are `is_finished`.
+    pub(super) fn retire_replaced(&mut self, update: u32, is_finished: impl Fn(u32) -> bool) {
+        // Replicas with equal states would have to exchange their retired updates.
+        let may_retire = |update| self.states.is_none() && !self.recent_spreads.follows(update) && is_finished(update);
+        if self.replaced[update as usize].iter().all(|old| self.is_retired(*old)) || !may_retire(update) {
+            return;
+        }
+        let mut found = ChunkSet::new();
+        let mut pending = self.replaced[update as usize].clone();
+        while let Some(old) = pending.pop() {
+            // In a cycle, no update would remain to stand for the others.
+            if old == update || !may_retire(old) {
+                return;
+            }
+            if !self.is_retired(old) && found.insert(old) {
+                pending.extend(&self.replaced[old as usize]);
+            }
+        }
+        found.into_iter().for_each(|old| self.retire(old));
+    }
+
+    fn retire(&mut self, update: u32) {
+        self.retired[update as usize / 64] |= 1 << (update % 64);
+        for node in (0..self.is_live.len() as u32).map(NodeId) {
+            if self.is_live(node) && self.holds(node, update) {
+                self.note(node, Change::Lost(update));
+            }
+        }
+    }
+
+    /// Restores the holders and the counts of all retired updates, as if none had ever been retired.
+    pub(super) fn revive_all(&mut self) {
+        let none_retired = vec![0; self.retired.len()];
+        let retired = std::mem::replace(&mut self.retired, none_retired);
+        for node in (0..self.is_live.len() as u32).map(NodeId) {
+            let held = Vec::from_iter((0..self.row_count()).flat_map(|row| updates_in(row, self.word(node, row))));
+            for (row, retired) in (0..).zip(&retired) {
+                let position = self.position(node, row);
+                self.bits[position] &= !retired;
+            }
+            for update in held {
+                self.give_alone(node, update);
+                self.give_replaced(node, update);
+            }
+        }
+    }
+
+    #[inline]
+    pub(super) fn is_retired(&self, update: u32) -> bool {
+        self.retired[update as usize / 64] >> (update % 64) & 1 == 1
+    }
+
+    /// Whether `update` has directly replaced a retired one.
+    pub(super) fn stands_for_retired(&self, update: u32) -> bool {
+        self.replaced[update as usize].iter().any(|old| self.is_retired(*old))
+    }
+
+    pub(super) fn unretired_updates(&self) -> impl Iterator<Item = u32> {
+        let of_rows = (0..).zip(&self.retired).flat_map(|(row, retired)| updates_in(row, !retired));
+        of_rows.take_while(|update| (*update as usize) < self.replaced.len())
     }
 
     pub(super) fn is_live(&self, node: NodeId) -> bool {
@@ -312,6 +381,10 @@ impl Holdings {
 
     fn word(&self, node: NodeId, row: u32) -> u64 {
         self.bits[self.position(node, row)]
+    }
+
+    fn counted_word(&self, node: NodeId, row: u32) -> u64 {
+        self.word(node, row) & !self.retired[row as usize]
     }
 
     fn position(&self, node: NodeId, row: u32) -> usize {

@@ -48,11 +48,15 @@ impl RecentSpreads {
         self.curves.push_back(curve);
     }
 
+    pub(super) fn follows(&self, update: u32) -> bool {
+        update >= self.first_update
+    }
+
     /// `counts` already include the change.
     #[inline(always)]
     pub(super) fn note(&mut self, change: Change, counts: &HolderCounts) {
         match change {
-            Change::Gained(update) | Change::Lost(update) if update < self.first_update => {}
+            Change::Gained(update) | Change::Lost(update) if !self.follows(update) => {}
             Change::Gained(update) | Change::Lost(update) => self.add_step(update, counts),
             Change::Joined | Change::Left => self.add_step_to_each(counts),
         }
