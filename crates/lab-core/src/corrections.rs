@@ -243,8 +243,26 @@ const CORRECTIONS: &[Correction] = &[
     Correction {
         name: "lemmas",
         text: "a planted mistake fails at the step that breaks the proof, even if no harm follows",
-        after: [0, 1, 11],
+        after: [0, 1, 12],
         can_cause: |plan, change| change == Change::Check("lemmas") && plan.variant != RIGHT_VARIANT,
+    },
+    Correction {
+        name: "early-deliveries",
+        text: "a delivery that no majority has stored fails at its record, and not at the process's next message",
+        after: [0, 1, 12],
+        can_cause: |plan, change| change == Change::Run && plan.protocol.family == "order" && plan.variant != RIGHT_VARIANT,
+    },
+    Correction {
+        name: "clients-of-commit",
+        text: "a participant refuses its client also if a peer tells it of the abort, and does not retry what it has committed",
+        after: [0, 1, 12],
+        can_cause: |plan, change| change == Change::Run && plan.protocol.family == "commit",
+    },
+    Correction {
+        name: "nothing-left-over",
+        text: "a run that has come to rest fails if a node keeps open work for ever",
+        after: [0, 1, 12],
+        can_cause: |_, change| change == Change::Check("nothing-left-over"),
     },
 ];
 

@@ -9,7 +9,8 @@ use crate::{RunInfo, node_name};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::state::log::{StateChange, StateLog};
 use quorate_engine::trace::{FAULTS_MAX, Trace, TraceEvent, TraceEventKind};
-use serde_json::{Map, Value, json};
+use serde::{Serialize, Serializer};
+use serde_json::{Value, json};
 
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
     if let Some(log) = trace.state_log() {
@@ -32,7 +33,7 @@ fn export_with_values(trace: &Trace, run_info: &RunInfo, log: &StateLog) -> Stri
     let mut changes: ChunkMap<Option<u32>, Vec<&StateChange>> = ChunkMap::new();
     later.iter().for_each(|change| changes.entry(change.event).or_default().push(change));
     let lines = trace.events.iter().enumerate().map(|(id, event)| {
-        let mut line = event_line(trace, id, event);
+        let mut line = Value::from_iter(event_line(trace, id, event).0);
         trace.message_value(event).iter().for_each(|value| line["value"] = value_json(value));
         changes.remove(&Some(id as u32)).into_iter().flatten().fold(line, with_change)
     });
@@ -56,7 +57,19 @@ fn with_change(mut line: Value, change: &StateChange) -> Value {
 /// The line of each event, without its line end. These bytes are also the leaves of certificates: a change of their form needs a
 /// new version of that format.
 pub fn event_lines(trace: &Trace) -> impl Iterator<Item = String> {
-    trace.events.iter().enumerate().map(|(id, event)| escape_hidden_in_json(trace, event_line(trace, id, event).to_string()))
+    trace.events.iter().enumerate().map(|(id, event)| {
+        let line = serde_json::to_string(&event_line(trace, id, event)).expect("the keys are strings");
+        escape_hidden_in_json(trace, line)
+    })
+}
+
+/// The fields of an object, in order. A `Value` would hash and copy each key, which takes longer than writing the line.
+struct Line(Vec<(&'static str, Value)>);
+
+impl Serialize for Line {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|(key, value)| (key, value)))
+    }
 }
 
 /// Builds the first line, which describes the run, its faults and its operations.
@@ -106,13 +119,14 @@ fn header(trace: &Trace, run_info: &RunInfo) -> Value {
 }
 
 /// Builds the line of an event, with only the fields that apply to its kind.
-fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
-    let mut line = Map::new();
-    let mut insert = |key: &str, value: Value| drop(line.insert(key.to_string(), value));
+fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Line {
+    let mut fields = Vec::with_capacity(12);
+    let mut insert = |key, value: Value| fields.push((key, value));
+    let logged = matches!(event.kind, TraceEventKind::Fact(_)).then(|| logged_line(trace, event)).flatten();
     insert("id", json!(id));
     insert("at_ns", json!(event.at.0));
     insert("node", json!(node_name(trace, event.node)));
-    insert("event", json!(event_name(&event.kind)));
+    insert("event", json!(if logged.is_some() { "log" } else { event_name(&event.kind) }));
     let kind_name = |kind: &u16| json!(trace.kinds[usize::from(*kind)].name);
     match &event.kind {
         TraceEventKind::Send { message, to, kind: message_kind, fate, .. } => {
@@ -143,11 +157,8 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
             insert("lost", json!(cause.name()));
         }
         TraceEventKind::Timer(_) => insert("timer", json!(trace.text(event))),
-        TraceEventKind::Fact(_) => match logged_line(trace, event) {
-            Some(line) => {
-                insert("event", json!("log"));
-                insert("line", json!(line));
-            }
+        TraceEventKind::Fact(_) => match logged {
+            Some(line) => insert("line", json!(line)),
             None => insert("fact", json!(note(trace, event).as_deref().unwrap_or(trace.text(event)))),
         },
         TraceEventKind::State(state) => insert("state", json!(describe_state(trace.state(*state)))),
@@ -169,5 +180,5 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
     if let Some(operation) = event.operation {
         insert("operation", json!(operation.0));
     }
-    Value::Object(line)
+    Line(fields)
 }

@@ -23,6 +23,10 @@ struct PendingOperation {
 }
 
 impl ClientTable {
+    pub(crate) fn pending_count(&self) -> usize {
+        self.pending_operations.len()
+    }
+
     pub fn new(retry_options: RetryOptions) -> ClientTable {
         ClientTable { retry_options, ..ClientTable::default() }
     }

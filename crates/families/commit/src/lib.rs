@@ -89,6 +89,8 @@ trait BuiltIn: CommitProtocol + CostRules {
     type OnDisk: DurableState<Self>;
     type Lemmas: Invariant<Self> + Default;
 
+    const LEFTOVERS: CountLeftovers<Self>;
+
     fn no_votes(options: &Self::Options) -> &NoVotes;
 
     /// The role and the nodes that decide transactions, if some nodes store no keys.
@@ -111,6 +113,7 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     const SOURCE: &'static str = A::SOURCE;
     const IS_QUIESCENT: bool = true;
     const UNDECIDED_METRIC: Option<&'static str> = Some("commit.undecided");
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(A::LEFTOVERS);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const MARKS: &'static [&'static str] = A::MARKS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;

@@ -23,9 +23,10 @@ impl ResourceManager {
     /// Requests the locks for a transaction's local accesses. Refuses if another transaction has claimed the same operation.
     pub fn request_locks(&mut self, tx: TxId, accesses: &[Access]) -> LockOutcome {
         if let Some(earlier) = self.claimed_operations.get(&tx.operation) {
-            // A retry implies that the earlier attempt was aborted, although this node has not learned that yet. Report a
-            // conflict, so that the operation is retried again.
-            let abort_reason = if tx.is_retry_of(*earlier) { AbortReason::Conflict } else { AbortReason::DuplicateOperation };
+            // A retry suggests that the earlier attempt was aborted, although this node has not learned that yet. Report a
+            // conflict, so that the operation is retried again. A client also retries a commit whose answer was lost.
+            let may_have_aborted = tx.is_retry_of(*earlier) && self.outcomes.get(earlier) != Some(&true);
+            let abort_reason = if may_have_aborted { AbortReason::Conflict } else { AbortReason::DuplicateOperation };
             return LockOutcome::Refused(abort_reason);
         }
         self.claimed_operations.insert(tx.operation, tx);

@@ -34,6 +34,7 @@ mod election_timer;
 mod epaxos;
 mod family;
 mod first_election;
+mod lease_lemmas;
 mod log_tail;
 pub mod paxos;
 pub mod raft;

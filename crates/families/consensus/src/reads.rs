@@ -59,6 +59,10 @@ impl PendingReads {
         self.pending.push_back(PendingRead { operation, request, read_index: None, round: None });
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.pending.len()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }

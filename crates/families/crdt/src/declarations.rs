@@ -391,6 +391,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = T::CHECKS;
     const CASES: &'static [CasesOfChecks] = T::CASES;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] =
         concat_padded(report::COMMON_METRICS, T::METRICS).split_at(report::COMMON_METRICS.len() + T::METRICS.len()).0;
     const SCENARIOS: &'static [&'static str] = T::SCENARIOS;

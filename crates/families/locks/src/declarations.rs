@@ -74,6 +74,7 @@ impl Declaration for LeaseLock {
         variant_info(Mistake::ReleaseIgnoresOwner),
         variant_info(Mistake::GrantBeforeSync),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] = &[
         "locks/fencing.toml",
         "locks/no-fencing.toml",
@@ -120,6 +121,7 @@ impl Declaration for ReplicatedLock {
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;
     const VARIANTS: &'static [Variant] = &[variant_info(Mistake::BackupGrants), variant_info(Mistake::ReexecutesDuplicateRead)];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] = &["locks/failover.toml", "locks/replicated-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
@@ -162,6 +164,7 @@ impl Declaration for RaftLock {
     const CASES: &'static [CasesOfChecks] = CASES;
     const VARIANTS: &'static [Variant] =
         &[variant_info(Mistake::GrantBeforeCommit), variant_info(Mistake::NewLeaderIgnoresLeases)];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] =
         &["locks/raft-failover.toml", "locks/server-crashes.toml", "locks/raft-swarm.toml", "course/deputy.toml"];
 
@@ -208,6 +211,7 @@ impl Declaration for Redlock {
         variant_info(Mistake::CountsDuplicateGrants),
         variant_info(Mistake::DelayFromZero),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] = &[
         "locks/redlock-clock-jump.toml",
         "locks/redlock-restart.toml",

@@ -122,6 +122,10 @@ impl RenewingNode {
             ctx.set_timer(Timer::Renew, (start + ctx.options().renew_interval).saturating_sub(now).max(1));
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("unanswered requests", self.node.holder.pending_updates.len())])
+    }
 }
 
 fn servers(options: &Options) -> impl Iterator<Item = NodeId> + use<> {

@@ -17,7 +17,7 @@ pub use crate::jobs::metric_info::{MetricInfo, ObservedMetrics};
 pub use crate::jobs::mistakes::Variant;
 pub use crate::jobs::options::{Field, OptionError, OptionRules, OptionValue, Options, Tuning, Values, conditions};
 pub use crate::judging::history::HistoryAdapter;
-pub use crate::judging::judge::{Cases, CasesOfChecks, IntoFinding, overdue, require};
+pub use crate::judging::judge::{Cases, CasesOfChecks, CountLeftovers, IntoFinding, Leftovers, Rest, overdue, require};
 pub use crate::judging::measurements::{Measured, Measurements, MetricSet, Units, Waits};
 pub use crate::judging::objects;
 pub use crate::judging::objects::Object;

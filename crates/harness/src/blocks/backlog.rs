@@ -33,6 +33,11 @@ impl<R> Default for Backlog<R> {
 }
 
 impl<R> Backlog<R> {
+    /// May count the earlier attempts of an operation too.
+    pub fn len(&self) -> usize {
+        self.settled.len() + self.recent.len()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.settled.is_empty() && self.recent.is_empty()
     }

@@ -12,7 +12,7 @@ use crate::jobs::metric_info::{MetricInfo, ObservedMetrics};
 use crate::jobs::mistakes::Variant;
 use crate::jobs::options::{Field, OptionError, OptionRules, Options};
 use crate::judging::history::HistoryAdapter;
-use crate::judging::judge::{CasesOfChecks, SESSION_GUARANTEES};
+use crate::judging::judge::{CasesOfChecks, CountLeftovers, NOTHING_LEFT_OVER, SESSION_GUARANTEES};
 use crate::judging::objects::Object;
 use crate::judging::parts::PartTable;
 use crate::judging::run_view::RunView;
@@ -46,6 +46,8 @@ pub trait Declaration: 'static {
     const GUARANTEES: &'static [&'static str] = <Self::Object as Object>::GUARANTEES;
     /// Whether all replicas must end in the same state, and that state must contain every acknowledged update.
     const CONVERGES: bool = false;
+    /// Counts what a node should no longer have once clients and faults have stopped. This adds the check `nothing-left-over`.
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = None;
     /// Whether the protocol sends nothing but heartbeats while it has no work. `cost.messages` then also counts what it sends
     /// after an operation seems finished, such as the repeat of a lost decision. Otherwise that is idle traffic.
     const IS_QUIESCENT: bool = false;
@@ -246,8 +248,8 @@ impl Protocol {
     }
 }
 
-/// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, its checks of actions, then its
-/// history checks.
+/// Concatenates a protocol's checks at compile time: the convergence checks, its own checks, its checks of actions, its
+/// history checks, then that of leftovers.
 pub(crate) struct CheckList<D>(D);
 
 impl<D: Declaration> CheckList<D> {
@@ -284,6 +286,9 @@ impl<D: Declaration> CheckList<D> {
         while index < D::GUARANTEES.len() {
             joined.push(history_check_info(D::GUARANTEES[index], D::Object::MODEL));
             index += 1;
+        }
+        if D::LEFTOVERS.is_some() {
+            joined.push(NOTHING_LEFT_OVER);
         }
         joined
     };

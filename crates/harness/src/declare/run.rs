@@ -168,6 +168,9 @@ fn apply_checks<D: Declaration>(view: &RunView<'_, D::Actor>, report: &mut Repor
         (judging.at_end)(view, report);
     }
     D::report(view, report);
+    if let Some(count) = D::LEFTOVERS {
+        report.judge(judge::NOTHING_LEFT_OVER, judge::judge_leftovers(view, count, &report.outcome));
+    }
     crate::judging::orders::judge_applied_updates(job, report);
     // Reports name the harm before the step that led to it.
     let is_invariant = |name| action_checks::<D::Actor>().any(|check| check.is_invariant() && check.name() == name);

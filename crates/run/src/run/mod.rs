@@ -24,6 +24,7 @@ pub mod hangs;
 pub mod headlines;
 pub mod judgement;
 pub mod launcher;
+mod leftovers;
 pub mod logged;
 mod marks;
 pub mod measure;
@@ -250,10 +251,12 @@ fn measure_run<'p>(
     let mut report = run_with_checks(plan, &job, run)?;
     withdraw_checks_if_off(&job, &mut report);
     expected_checks::skip_pending_deadlines(plan, &mut report);
+    leftovers::require_rest(plan, &job, &mut report);
     // These repeat the run.
     if !hangs::has_report_hung(&report) {
         reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
         reruns::withdraw_premature_violations(plan, &job, &mut report);
+        leftovers::require_confirmation(plan, &mut report);
         expected_checks::judge_by_repeating(plan, &job, &mut report);
         meter_final_window(plan, &job, &mut report)?;
         if wanted.has_traffic_by_purpose(plan) {

@@ -222,4 +222,16 @@ impl Node {
         let state = self.participant_states.remove(&tx).unwrap_or_default();
         self.resource.record_outcome(tx, &state.work.accesses, commit);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_down_at_most(
+            rest.run.options.max_failures,
+            vec![
+                ("undecided transactions", self.participant_states.len()),
+                ("locked keys", self.resource.store.locks.len()),
+                ("unanswered requests", self.client_table.pending_count()),
+                ("transactions to lead", self.leader_states.len()),
+            ],
+        )
+    }
 }

@@ -240,4 +240,14 @@ impl Node {
             }
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("undecided transactions", self.participant_states.len()),
+            ("locked keys", self.resource.store.locks.len()),
+            ("unanswered requests", self.client_table.pending_count()),
+            ("transactions to coordinate", self.coordinator_states.len()),
+            ("attempts of termination", self.termination_attempts.len()),
+        ])
+    }
 }

@@ -49,6 +49,8 @@ impl BuiltIn for Node {
     type OnDisk = actions::OnDisk;
     type Lemmas = quorate::invariants::PerNode<lemmas::Lemmas>;
 
+    const LEFTOVERS: CountLeftovers<Self> = Self::leftovers;
+
     fn no_votes(options: &Options) -> &NoVotes {
         &options.no_votes
     }

@@ -275,4 +275,14 @@ impl Node {
         let decision = Decision::without_reason(commit);
         resend_or_handle(self, ctx, to, Message::Decision { tx, decision, is_recovery: true, reads: Reads::new() });
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("undecided transactions", self.participant_states.len()),
+            ("locked keys", self.resource.store.locks.len()),
+            ("unanswered requests", self.client_table.pending_count()),
+            ("transactions to coordinate", self.coordinator_states.len()),
+            ("votes to send", self.unsent_no_votes.len()),
+        ])
+    }
 }

@@ -313,9 +313,12 @@ impl Node {
             return self.adopt_known_decision(ctx, tx, commit);
         }
         self.apply_decision(ctx, tx, commit);
-        if tx.origin == ctx.node() && coordinator == from && from != ctx.node() {
+        if tx.origin == ctx.node() && coordinator != ctx.node() {
             match commit {
-                true => self.client_table.reply(ctx, tx.operation, &reads),
+                // Only the coordinator has the values read, and it repeats a commit until that is acknowledged.
+                true if from == coordinator => self.client_table.reply(ctx, tx.operation, &reads),
+                true => {}
+                // The coordinator may never hear of a transaction that a peer has aborted.
                 false => self.client_table.reply_aborted(ctx, tx),
             }
         }

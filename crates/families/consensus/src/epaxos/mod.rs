@@ -60,6 +60,7 @@ impl Declaration for Replica {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = judge::CONSISTENCY_CHECKS;
     const MARKS: &'static [&'static str] = recovery::MARKS;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
     const UNDECIDED_METRIC: Option<&'static str> = Some("epaxos.unexecuted");

@@ -308,4 +308,13 @@ impl Replica {
             }
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_majority_up(vec![
+            ("uncommitted instances", self.instances.open.len()),
+            ("commands to execute", self.executor.unexecuted().count() + self.in_flight.len()),
+            ("unanswered requests", self.unanswered.len() + self.backlog.len()),
+            ("open rounds", self.rounds.len() + self.awaiting_rivals.len()),
+        ])
+    }
 }

@@ -60,6 +60,11 @@ impl Quorums {
         checked.map_err(|error| OptionError { field: "initial", message: error.to_string() })
     }
 
+    /// The number of acceptors that both phases can do without.
+    pub(super) fn spare_count(self, acceptor_count: u32) -> u32 {
+        acceptor_count - self.phase_1(acceptor_count).max(self.phase_2(acceptor_count)) as u32
+    }
+
     pub(super) fn phase_1(self, acceptor_count: u32) -> usize {
         size_or_majority(self.phase_1, acceptor_count)
     }

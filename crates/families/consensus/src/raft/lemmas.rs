@@ -5,6 +5,7 @@
 //! |---|---|
 //! | asks for votes | named the last entry on its disk |
 //! | stores a vote | a request of that term, from a candidate whose log is at least as up to date; no other vote in the term |
+//! | grants a vote | renewed no lease within `election-min`, unless the leader has asked the candidate to take over |
 //! | is elected | the votes of this term from a quorum of the latest configuration on its disk |
 //! | stores a configuration | adopted it |
 //! | restarts | the term on its disk |
@@ -21,6 +22,7 @@ use super::message::{AppendResult, ChunkResponse, Message, Record, Vote};
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
 use super::server::Raft;
+use crate::lease_lemmas::{Grant, LeaseTerms};
 use follower::Offers;
 use leader::Tenure;
 use quorate::invariants::{PerNode, Reply, Step, require};
@@ -45,6 +47,16 @@ pub(super) struct Lemmas {
     last_applied: Index,
     offers: Offers,
     tenure: Option<Tenure>,
+    /// With lease reads: the latest append that has arrived, and the latest that the server has answered at once in its term.
+    contact: Option<(Term, Grant)>,
+    grant: Option<Grant>,
+    /// The latest term of an election by transfer.
+    transfer_term: Term,
+}
+
+fn lease_terms(step: &Step<'_, Raft>) -> Option<LeaseTerms> {
+    let Options { read_mode, election_min, drift_ppm, .. } = *step.options;
+    (read_mode == ReadMode::Lease).then(|| LeaseTerms::new(step.run, election_min, drift_ppm))
 }
 
 /// Whether a leader answers the request without an entry.
@@ -56,7 +68,7 @@ impl Invariant<Raft> for Lemmas {
     #[inline]
     fn note(&mut self, step: &Step<'_, Raft>, input: &Input<'_, Raft>) {
         match *input {
-            Input::Message(from, message) => self.note_message(step.options, from, message),
+            Input::Message(from, message) => self.note_message(step, from, message),
             Input::Request(operation, request) => {
                 if let Some(tenure) = self.tenure.as_mut().filter(|_| bypasses_log(step.options, request)) {
                     tenure.reads.note_read(operation);
@@ -72,10 +84,17 @@ impl Invariant<Raft> for Lemmas {
     }
 
     #[inline]
-    fn check_message(&mut self, _: &Step<'_, Raft>, _: NodeId, message: &Message) -> Result<(), String> {
+    fn check_message(&mut self, step: &Step<'_, Raft>, to: NodeId, message: &Message) -> Result<(), String> {
+        if self.contact.is_some() {
+            self.check_grant(step, to, message)?;
+        }
         match *message {
+            Message::TimeoutNow { .. } => {
+                self.tenure.iter_mut().for_each(|tenure| tenure.reads.lease = None);
+                Ok(())
+            }
             Message::Append(_, ref append) => {
-                self.tenure.iter_mut().for_each(|tenure| tenure.reads.note_sent(append.round));
+                self.tenure.iter_mut().for_each(|tenure| tenure.reads.note_sent(append.round, step.at));
                 Ok(())
             }
             // The leader of a later term may have changed the log since the response was prepared.
@@ -93,7 +112,7 @@ impl Invariant<Raft> for Lemmas {
     fn check_reply(&mut self, step: &Step<'_, Raft>, reply: &Reply<'_, Raft>) -> Result<(), String> {
         match &mut self.tenure {
             Some(tenure) if bypasses_log(step.options, reply.request) => {
-                tenure.check_read(step.options.read_mode, reply.operation, self.last_applied)
+                tenure.check_read(reply.operation, step.at, self.last_applied)
             }
             _ => Ok(()),
         }
@@ -139,9 +158,14 @@ impl Invariant<Raft> for Lemmas {
 
 impl Lemmas {
     #[inline]
-    fn note_message(&mut self, options: &Options, from: NodeId, message: &Message) {
+    fn note_message(&mut self, step: &Step<'_, Raft>, from: NodeId, message: &Message) {
         match *message {
-            Message::Append(_, ref append) => self.offers.note_append(self.term, append, options.tolerate_reordering),
+            Message::Append(_, ref append) => {
+                self.offers.note_append(self.term, append, step.options.tolerate_reordering);
+                if step.options.read_mode == ReadMode::Lease && self.contact.is_none_or(|(term, _)| term <= append.term) {
+                    self.contact = Some((append.term, Grant { leader: from, at: step.at }));
+                }
+            }
             Message::AppendResponse { term, result, round, generation, .. } => {
                 let index = if let AppendResult::Matches(index) = result { index } else { 0 };
                 self.note_response(term, Server { node: from, generation }, index, round);
@@ -150,7 +174,12 @@ impl Lemmas {
             Message::InstallSnapshotResponse(ChunkResponse { term, round, generation, .. }) => {
                 self.note_response(term, Server { node: from, generation }, 0, round);
             }
-            Message::RequestVote { term, last, is_pre_vote: false, .. } => _ = self.candidates.insert((term, from), last),
+            Message::RequestVote { term, last, is_pre_vote: false, is_transfer } => {
+                self.candidates.insert((term, from), last);
+                if is_transfer {
+                    self.transfer_term = self.transfer_term.max(term);
+                }
+            }
             Message::Vote(Vote { term, generation, is_granted: true, is_pre_vote: false, .. }) => {
                 self.votes.insert((term, Server { node: from, generation }));
             }
@@ -179,6 +208,23 @@ impl Lemmas {
             // The server had no records, or is no longer judged.
             Record::NewGeneration(_) => {}
         }
+    }
+
+    /// A vote in the term of the latest leader elects nobody.
+    fn check_grant(&mut self, step: &Step<'_, Raft>, to: NodeId, message: &Message) -> Result<(), String> {
+        let Some((leader_term, contact)) = self.contact else { return Ok(()) };
+        match *message {
+            Message::AppendResponse { term, .. } if (term, to, step.at) == (leader_term, contact.leader, contact.at) => {
+                self.grant = Some(contact);
+            }
+            Message::Vote(Vote { term, is_granted: true, is_pre_vote: false, .. })
+                if term > leader_term.max(self.transfer_term) =>
+            {
+                return self.grant.zip(lease_terms(step)).map_or(Ok(()), |(grant, terms)| grant.check_support(terms, step.at));
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     /// Records become durable in order, so `log` is the log by which the server decided.

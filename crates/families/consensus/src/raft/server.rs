@@ -491,4 +491,29 @@ impl Raft {
     pub fn leading_term(&self) -> Option<Term> {
         matches!(self.role, Role::Leader(_)).then_some(self.term)
     }
+
+    /// A removed server may never learn of its removal, or of a leader.
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let newest =
+            rest.run.live().map(|(_, server)| server).max_by_key(|server| (server.commit_index, server.configuration_index));
+        let members = &newest.expect("this server is live").configuration;
+        let is_up = |server: Server| rest.run.replicas[server.node.index()].as_ref().is_some_and(|live| live.me == server);
+        if !members.members().any(|member| member == self.me) || !members.is_quorum(is_up) {
+            return Vec::new();
+        }
+        let options = rest.run.options;
+        let beyond_snapshot = if options.takes_snapshots { self.last_applied - self.snapshot_index() } else { 0 };
+        let unapplied = (self.last_applied + 1..=self.log.last_index()).filter_map(|index| self.log.get(index));
+        let mut leftovers = vec![
+            ("unanswered requests", self.waiting_requests.len() + self.unanswered_operations.len()),
+            ("commands that it has not applied", unapplied.filter(|entry| matches!(entry.payload, Payload::Command(_))).count()),
+            ("entries beyond snapshot-every", beyond_snapshot.saturating_sub(options.snapshot_every) as usize),
+        ];
+        if let Role::Leader(leader) = &self.role {
+            leftovers.push(("commands to apply", leader.unapplied_operations.len()));
+            leftovers.push(("unanswered reads", leader.reads.len()));
+            leftovers.push(("changes of members to finish", leader.pending_changes.len() + usize::from(members.is_joint())));
+        }
+        leftovers
+    }
 }

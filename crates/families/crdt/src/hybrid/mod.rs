@@ -46,6 +46,7 @@ impl Declaration for HybridCounter {
     // The convergence check compares only the committed tallies. Uncommitted local increments may differ between replicas.
     const CONVERGES: bool = true;
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["elected"]), &["leader-actions"])];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/hybrid.toml",

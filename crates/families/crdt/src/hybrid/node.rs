@@ -282,6 +282,13 @@ impl HybridReplica {
         self.tally = 0;
         self.logged_request_ids.clear();
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("unanswered reads", self.pending_reads.len() + self.waiting_readers.len()),
+            ("proposals in flight", usize::from(self.proposed_tally.is_some())),
+        ])
+    }
 }
 
 impl Actor for HybridReplica {

@@ -85,6 +85,10 @@ impl DeltaBuffer {
     }
 
     /// The highest sequence number that is no longer in the buffer.
+    pub(super) fn buffered_count(&self) -> usize {
+        self.entries.len()
+    }
+
     fn highest_discarded(&self) -> u64 {
         self.last_sequence_number - self.entries.len() as u64
     }

@@ -161,6 +161,15 @@ impl Replica {
             self.operations.delivered.insert(envelope.dot, Rc::clone(envelope));
         }
     }
+
+    pub(crate) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("unanswered requests", self.waiting_requests.len()),
+            ("deferred messages", self.deferred_messages.len()),
+            ("operations to deliver", self.operations.pending.len()),
+            ("buffered deltas", self.deltas.buffered_count()),
+        ])
+    }
 }
 
 impl Actor for Replica {

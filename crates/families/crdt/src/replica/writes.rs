@@ -114,7 +114,8 @@ impl Replica {
             ctx.report_accepted(request_id, envelope.dot.to_update_id());
         }
         ctx.fact(Fact::TookEffect(Rc::clone(envelope), request_id));
-        let delta = (options.replication == Replication::Delta)
+        // No acknowledgement would ever free the deltas of a lone replica.
+        let delta = (options.replication == Replication::Delta && ctx.nodes() > 1)
             .then(|| self.state.delta(&options.config, envelope.dot, &envelope.operation));
         self.state.apply(&options.config, envelope.dot, &envelope.operation);
         self.version_vector.extend_to(envelope.dot);

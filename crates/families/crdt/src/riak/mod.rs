@@ -60,6 +60,7 @@ impl Declaration for RiakCounters {
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "Riak-style counters on a consistent-hashing ring, with read repair and anti-entropy";
     const SOURCE: &'static str = "Basho riak_kv";
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/riak.toml",

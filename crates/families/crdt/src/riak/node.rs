@@ -263,6 +263,13 @@ impl RiakNode {
             }
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("open writes", self.pending_puts.len() + self.pending_forwards.len()),
+            ("open reads", self.pending_gets.len()),
+        ])
+    }
 }
 
 fn other_vnodes(ctx: &Ctx<'_>, key: u32) -> Vec<NodeId> {

@@ -34,6 +34,7 @@ impl Declaration for Flooding {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const IS_QUIESCENT: bool = true;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/flooding.toml",
         "gossip/flooding-swarm.toml",

@@ -87,6 +87,10 @@ impl Node {
         }
         self.unacknowledged.insert((neighbour, id), retransmission);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("messages that await acknowledgements", self.unacknowledged.len())])
+    }
 }
 
 impl Actor for Node {

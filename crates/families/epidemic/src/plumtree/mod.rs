@@ -41,6 +41,7 @@ impl Declaration for Plumtree {
     const CONVERGES: bool = true;
     const UNTARGETED_EVENTS: &'static [&'static str] = message::REPAIR_KINDS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const SCENARIOS: &'static [&'static str] =
         &["gossip/plumtree.toml", "gossip/plumtree-repair.toml", "gossip/plumtree-swarm.toml"];
 

@@ -136,6 +136,10 @@ impl Node {
     fn delivered_entries(&self) -> impl Iterator<Item = &Entry> {
         self.received.values().map(|received| &received.entry).filter(|entry| self.delivered.contains(entry.id))
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("announced messages that it lacks", self.missing.len())])
+    }
 }
 
 impl Actor for Node {

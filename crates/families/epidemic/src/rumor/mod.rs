@@ -66,6 +66,7 @@ impl Declaration for RumorMongering {
         CheckInfo::new(NO_FABRICATION, "every rumor that a node holds was written by a client under that key"),
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["heard"]), &["newest-wins", "no-forgetting", "no-invention"])];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/rumor.toml",

@@ -9,6 +9,7 @@ use crate::newest::{self, Entry, NewestEntryMonitor};
 use crate::state::{self, DATA, TIMESTAMPS};
 use quorate::costs::CostChecks;
 use quorate::fingerprint::Fingerprint;
+use quorate::judge::{Leftovers, Rest};
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::SortedMap;
 use quorate_engine::actions::ActionCheck;
@@ -235,6 +236,10 @@ impl Node {
             Start::Staggered if next_cycle == NextCycle::AfterFullInterval => ctx.set_timer(Cycle, options.interval),
             Start::Staggered => ctx.set_timer_within(Cycle, 0, options.interval - 1),
         }
+    }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("hot rumors", self.hot_rumors.len())])
     }
 }
 

@@ -6,7 +6,7 @@ use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
 use quorate::dense_map::DenseMap;
-use quorate::invariants::NeverFalls;
+use quorate::invariants::{NeverFalls, require_quorum};
 use quorate::prelude::*;
 
 pub(super) const STEPS_JUSTIFIED: &str = "steps-justified";
@@ -78,8 +78,6 @@ struct Observed {
     /// By receiver: the number of the latest own message, and the timestamp that later ones must exceed.
     numbers: NeverFalls<NodeId, u32>,
     timestamps: NeverFalls<NodeId, u64>,
-    /// A delivery without a majority. The process's next message or reply reports it.
-    early_delivery: Option<String>,
 }
 
 impl Invariant<Process> for Justified {
@@ -99,15 +97,6 @@ impl Invariant<Process> for Justified {
                 Message::LostDisk => _ = process.withdrawn.insert(from),
                 _ => {}
             },
-            Input::Durable(Record::Delivered(id)) if is_uniform && step.nodes > 1 => {
-                let count = process.holders.get(id).map_or(0, ChunkSet::len);
-                let needed = majority(step.nodes) as usize;
-                if count < needed {
-                    process.early_delivery = Some(format!(
-                        "only {count} of the {needed} nodes that it needs have given word of {id}, which it has delivered"
-                    ));
-                }
-            }
             Input::Restart { has_lost_records: true } => (process.numbers, process.timestamps) = Default::default(),
             _ => {}
         }
@@ -119,7 +108,6 @@ impl Invariant<Process> for Justified {
             return Ok(());
         }
         let process = self.0.entry(step.node).or_default();
-        process.early_delivery.clone().map_or(Ok(()), Err)?;
         match *message {
             Message::Data(Envelope { id, timestamp, .. }) => {
                 process.numbers.check(to, id.number.saturating_sub(1), step.at, "the count of its earlier messages")?;
@@ -144,9 +132,11 @@ impl Invariant<Process> for Justified {
         }
     }
 
-    fn check_reply(&mut self, step: &Step<'_, Process>, _: &Reply<'_, Process>) -> Result<(), String> {
-        let early_delivery = self.0.get(&step.node).and_then(|process| process.early_delivery.clone());
-        early_delivery.filter(|_| step.byzantine.is_empty()).map_or(Ok(()), Err)
+    fn check_record(&mut self, step: &Step<'_, Process>, record: &Record) -> Result<(), String> {
+        let needs_majority = step.options.guarantee == Guarantee::Uniform && step.nodes > 1 && step.byzantine.is_empty();
+        let (Record::Delivered(id), true) = (record, needs_majority) else { return Ok(()) };
+        let count = self.0.get(&step.node).and_then(|process| process.holders.get(id)).map_or(0, ChunkSet::len);
+        require_quorum(count, majority(step.nodes) as usize, format_args!("word of {id}"))
     }
 }
 

@@ -76,7 +76,11 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "the sender sends its message to all processes; some may miss it if the sender crashes",
         source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
-        variants: &[Mistake::ForgetsDelivered.variant_info(), Mistake::ResendsToAll.variant_info()],
+        variants: &[
+            Mistake::ForgetsDelivered.variant_info(),
+            Mistake::ResendsToAll.variant_info(),
+            Mistake::NeverForgets.variant_info(),
+        ],
         scenarios: &[
             "order/broadcast-best-effort.toml",
             "order/best-effort-swarm.toml",
@@ -217,6 +221,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
         }
         _ => &[(DELIVERIES, &["no-creation", "no-duplication", "ordered"]), (BROADCASTS, &["agreement", STEPS_JUSTIFIED])],
     };
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = METRICS;
     const OPTIONS: &'static [Field] = Self::INFO.options;
     const VARIANTS: &'static [Variant] = Self::INFO.variants;

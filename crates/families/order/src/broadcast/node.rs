@@ -172,6 +172,23 @@ impl Process {
             (_, Relay::Lazy) => self.detector.suspected.contains(&origin),
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let mut leftovers = vec![("unanswered requests", self.waiting_clients.len())];
+        let guarantee = rest.run.options.guarantee;
+        // Only a node that is down may have the predecessor of a message.
+        if rest.down_count == 0 || !matches!(guarantee, Guarantee::Fifo | Guarantee::Causal) {
+            leftovers.push(("messages to deliver", self.logged_messages.len().saturating_sub(self.delivered.len())));
+        }
+        if rest.down_count == 0 {
+            leftovers.push(("messages that await acknowledgements", self.ack_tracker.tracked_ids().len()));
+        }
+        match guarantee {
+            Guarantee::Total => rest.if_all_up(leftovers),
+            Guarantee::Uniform => rest.if_majority_up(leftovers),
+            _ => leftovers,
+        }
+    }
 }
 
 impl Actor for Process {

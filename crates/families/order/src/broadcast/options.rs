@@ -99,6 +99,10 @@ pub enum Mistake {
     /// Messages carry a vector clock, although only causal order needs one.
     #[variant(caught_by = Cost::Bytes.name())]
     NeedlessVectorClock,
+    /// A process keeps a message in its table of retransmissions after all have acknowledged it.
+    #[variant(caught_by = quorate::judge::NOTHING_LEFT_OVER.name)]
+    #[exempt(search = "a leak shows only at the end of a run")]
+    NeverForgets,
 }
 
 impl Mistake {

@@ -60,6 +60,7 @@ impl Declaration for UniqueIds {
     const CHECKS: &'static [CheckInfo] =
         &[CheckInfo::new(ISSUED_ONCE, "no id is ever issued twice, by the same node or by different nodes")];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["gave"]), &["given-once"])];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/ids.toml",

@@ -160,6 +160,13 @@ impl Node {
             }
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("unanswered requests", self.waiting_clients.len()),
+            ("requests to the allocator", self.pending_requests.len()),
+        ])
+    }
 }
 
 impl Actor for Node {

@@ -6,7 +6,7 @@ use super::options::Options;
 use crate::MessageId;
 use quorate::prelude::*;
 
-pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>(), super::lemmas::CHECK];
 
 #[derive(Clone, Default)]
 struct OnDisk {

@@ -10,6 +10,7 @@
 //! has the agreed number.
 
 mod actions;
+mod lemmas;
 mod limits;
 mod message;
 mod node;
@@ -45,8 +46,11 @@ impl Declaration for Isis {
     const CONVERGES: bool = true;
     const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["delivered"]), &[NO_CREATION, NO_DUPLICATION, ORDERED]), (Cases::Facts(&["broadcast"]), &[AGREEMENT])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["delivered"]), &[NO_CREATION, NO_DUPLICATION, ORDERED, "lemmas"]),
+        (Cases::Facts(&["broadcast"]), &[AGREEMENT]),
+    ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = costs::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["order/isis.toml", "order/isis-cost.toml", "order/isis-swarm.toml", "order/isis-far-swarm.toml"];

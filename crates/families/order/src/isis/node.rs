@@ -253,6 +253,13 @@ impl Process {
             self.timer.arm(ctx, Resend, ctx.options().resend_interval);
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("messages without an agreed number", self.open.len()),
+            ("messages to deliver", self.queue.waiting().count()),
+        ])
+    }
 }
 
 impl Actor for Process {

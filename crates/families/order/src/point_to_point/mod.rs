@@ -50,6 +50,7 @@ impl Declaration for Node {
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication"]),
         (Cases::Facts(&["sent"]), &["arrives", invariants::WINDOW_KEPT]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/delivery.toml",

@@ -201,6 +201,13 @@ impl Node {
             self.resend_timer.arm(ctx, Resend, ctx.options().resend_interval);
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![(
+            "messages that await acknowledgements",
+            self.send_queues.values().map(|queue| queue.unacked.len()).sum(),
+        )])
+    }
 }
 
 impl Actor for Node {

@@ -91,6 +91,7 @@ impl Process {
         let required = if ctx.options().waits_for_majority() { Stability::Stable } else { Stability::Tentative };
         while let Some((number, envelope)) = self.total_order.next_delivery(self.promised_epoch, required, on_gap) {
             self.total_order.mark_delivered(number);
+            self.numbers_awaiting_body.remove(&number);
             self.log.append_and_defer(ctx, Record::Delivered(number), AfterSync::ReportDelivery(number, envelope));
         }
     }

@@ -1,11 +1,14 @@
 //! What the messages of the ring protocols promise to be on disk, and the rules for passing and creating a token.
 
 use super::message::{Entry, Message, Record, SequencedMessage, Token, TokenPosition};
+use super::monitor::Fact;
 use super::node::Process;
 use super::options::Options;
 use crate::epoch::Epoch;
-use crate::stored_by_majority::{self, Logged, Sequencing};
-use quorate::invariants::{NeverFalls, Support};
+use crate::epoch_lemmas::{self, EpochLemmas};
+use crate::sequencing::{Logged, Sealing, Sequencing};
+use crate::stored_by_majority;
+use quorate::invariants::NeverFalls;
 use quorate::prelude::*;
 
 pub(super) const TOKEN_RULES: &str = "token-rules";
@@ -14,19 +17,34 @@ pub(super) const CHECKS: &[ActionCheck<Process>] = &[
     ActionCheck::durable_promises::<OnDisk>(),
     ActionCheck::invariant::<TokenRules>(
         TOKEN_RULES,
-        "a process passes each token on once and none of a sealed epoch; creating a token, or calling a number stable, takes a majority",
+        "a process passes each token on once and none of a sealed epoch; calling a number stable takes a majority",
     ),
     ActionCheck::invariant::<stored_by_majority::Copies>(stored_by_majority::CHECK.name, stored_by_majority::CHECK.summary),
+    ActionCheck::invariant::<EpochLemmas>(epoch_lemmas::CHECK.name, epoch_lemmas::CHECK.summary),
 ];
 
 impl Sequencing for Process {
     fn logged(options: &Options, record: &Record) -> Option<Logged> {
         match *record {
             _ if !options.regenerates_token() => None,
-            Record::Accepted { number, envelope, .. } => Some(Logged::Accepted((0, number), envelope.id)),
+            Record::Accepted { number, epoch, envelope } => Some(Logged::Accepted((0, number), epoch, envelope.id)),
             Record::Delivered(number) => Some(Logged::DeliveredUpto((0, number))),
             _ => None,
         }
+    }
+
+    fn sealing(message: &Message) -> Option<(u32, Epoch, Sealing)> {
+        match *message {
+            Message::Seal { epoch, delivered_upto } => Some((0, epoch, Sealing::Request(delivered_upto))),
+            Message::Sealed { epoch, ref entries, .. } => {
+                Some((0, epoch, Sealing::Promise(entries.iter().map(|entry| (entry.number, entry.envelope.id)).collect())))
+            }
+            _ => None,
+        }
+    }
+
+    fn started_epoch(fact: &Fact) -> Option<(u32, Epoch)> {
+        if let Fact::Regenerated { epoch, .. } = *fact { Some((0, epoch)) } else { None }
     }
 }
 
@@ -82,8 +100,6 @@ struct Observed {
     last_passed: Option<TokenPosition>,
     /// The latest epoch that the process has promised in a message.
     promised: Epoch,
-    /// The other processes that have promised each of its own epochs.
-    promises: Support<Epoch>,
     /// The highest number that is on its disk, or that it has heard to be stable.
     highest_safe: u64,
 }
@@ -101,10 +117,11 @@ impl Observed {
         if token.accepted_upto[step.node.index()] > self.highest_safe {
             return Err(format!("only the numbers up to {} are on its disk or stable", self.highest_safe));
         }
-        let needed = majority(step.nodes) as usize;
+        // A new token has the stable numbers of the promises.
         if position.hop == 1 && position.epoch != Epoch::default() {
-            return self.promises.check(&position.epoch, needed - 1, format_args!("a promise of {:?}", position.epoch));
+            return Ok(());
         }
+        let needed = majority(step.nodes) as usize;
         match token.accepted_upto.iter().filter(|upto| **upto >= stable_upto).count() {
             count if count < needed && stable_upto > received_stable => {
                 Err(format!("only {count} processes have accepted the numbers up to {stable_upto}"))
@@ -131,10 +148,7 @@ impl Invariant<Process> for TokenRules {
             Input::Message(_, Message::Sequenced(sent) | Message::SequencedRetransmission(sent) | Message::Recovered(sent)) => {
                 sent.stable_upto.max(stable_number(&sent.entry))
             }
-            Input::Message(from, Message::Sealed { epoch, entries, .. }) => {
-                process.promises.add(*epoch, from);
-                entries.iter().map(stable_number).max().unwrap_or(0)
-            }
+            Input::Message(_, Message::Sealed { entries, .. }) => entries.iter().map(stable_number).max().unwrap_or(0),
             // Without regeneration, a restarted process repeats its last pass.
             Input::Restart { has_lost_records } if has_lost_records || !step.options.regenerates_token() => {
                 (process.last_passed, process.promised) = Default::default();

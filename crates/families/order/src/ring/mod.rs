@@ -79,7 +79,9 @@ impl Declaration for TokenRing {
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY]),
         (Cases::Facts(&["numbered"]), &["numbered-once", invariants::TOKEN_RULES]),
+        (Cases::Facts(&["regenerated"]), &[crate::epoch_lemmas::CHECK.name]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/token-ring.toml",
@@ -135,6 +137,7 @@ impl Declaration for MovingSequencer {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = TokenRing::CHECKS;
     const CASES: &'static [CasesOfChecks] = TokenRing::CASES;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = TokenRing::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/moving-sequencer.toml",

@@ -165,6 +165,14 @@ impl Process {
             self.undelivered.values().for_each(|envelope| ctx.broadcast(Message::DataRetransmission(*envelope)));
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let leftovers = vec![
+            ("messages to deliver", self.undelivered.len()),
+            ("numbers without a message", self.numbers_awaiting_body.len()),
+        ];
+        if rest.run.options.regenerates_token() { rest.if_majority_up(leftovers) } else { rest.if_all_up(leftovers) }
+    }
 }
 
 impl Actor for Process {

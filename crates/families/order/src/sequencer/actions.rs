@@ -2,11 +2,13 @@
 
 use super::epoch::Epoch;
 use super::fact::Fact;
-use super::message::{Envelope, Message, Record};
+use super::message::{Entry, Envelope, Message, Record};
 use super::node::Process;
 use super::options::Options;
 use crate::checks;
-use crate::stored_by_majority::{self, Copies, Logged, Sequencing};
+use crate::epoch_lemmas::{self, EpochLemmas};
+use crate::sequencing::{Logged, Sealing, Sequencing};
+use crate::stored_by_majority::{self, Copies};
 use quorate::dense_map::DenseMap;
 use quorate::prelude::*;
 
@@ -25,16 +27,34 @@ pub(super) enum Rule {
     DurablePromises,
     #[check(invariant = Copies, shared = stored_by_majority::CHECK, facts = [Fact::Delivered])]
     StoredByMajority,
+    #[check(invariant = EpochLemmas, shared = epoch_lemmas::CHECK, facts = [Fact::SealedEpoch])]
+    Lemmas,
 }
 
 impl Sequencing for Process {
     fn logged(options: &Options, record: &Record) -> Option<Logged> {
         match *record {
             _ if !options.allows_takeover() => None,
-            Record::Accepted(entry) => Some(Logged::Accepted((entry.envelope.channel, entry.number), entry.envelope.id)),
+            Record::Accepted(Entry { number, epoch, envelope }) => {
+                Some(Logged::Accepted((envelope.channel, number), epoch.unwrap_or_default(), envelope.id))
+            }
             Record::Delivered { channel, upto } => Some(Logged::DeliveredUpto((channel, upto))),
             _ => None,
         }
+    }
+
+    fn sealing(message: &Message) -> Option<(u32, Epoch, Sealing)> {
+        match *message {
+            Message::Seal { channel, epoch, delivered_upto } => Some((channel, epoch, Sealing::Request(delivered_upto))),
+            Message::Sealed { channel, epoch, ref entries } => {
+                Some((channel, epoch, Sealing::Promise(entries.iter().map(|entry| (entry.number, entry.envelope.id)).collect())))
+            }
+            _ => None,
+        }
+    }
+
+    fn started_epoch(fact: &Fact) -> Option<(u32, Epoch)> {
+        if let Fact::BecameSequencer { channel, epoch } = *fact { Some((channel, epoch)) } else { None }
     }
 
     fn replicas(options: &Options, channel: u32) -> Option<&[NodeId]> {

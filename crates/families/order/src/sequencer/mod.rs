@@ -92,6 +92,7 @@ impl Declaration for FixedSequencer {
         "total order by one sequencer that numbers all messages; if it fails, another node takes over with a majority";
     const SOURCE: &'static str = "Défago, Schiper and Urbán 2004, §4.1; Balakrishnan et al. 2012 (CORFU)";
     const CONVERGES: bool = true;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
@@ -143,6 +144,7 @@ impl Declaration for SequencerPerChannel {
         "total order per channel: consistent hashing assigns channels to sequencers, and reassigns them after a failure";
     const SOURCE: &'static str = "Mirrokni, Thorup and Zadimoghaddam 2018";
     const CONVERGES: bool = true;
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = FixedSequencer::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/channels.toml",

@@ -240,6 +240,18 @@ impl Process {
         self.run_durable_actions(ctx);
         ctx.set_timer(Timer::Resend, interval);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let bodies = self.channels.iter().map(|channel| channel.unsequenced_bodies.len()).sum();
+        let leftovers = vec![
+            ("own messages to deliver", self.own_undelivered.len()),
+            ("unanswered requests", self.message_by_operation.len() + self.operation_by_message.len()),
+            // The sender of such a message may be down.
+            ("messages without a number", if rest.down_count == 0 { bodies } else { 0 }),
+        ];
+        let replica_count = rest.run.options.placement.replicas(0).len() as u32;
+        rest.if_down_at_most(if rest.run.options.allows_takeover() { (replica_count - 1) / 2 } else { 0 }, leftovers)
+    }
 }
 
 pub(super) fn first_sequencer(ctx: &Ctx<'_>, envelope: Envelope) -> NodeId {

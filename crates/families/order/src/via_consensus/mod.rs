@@ -49,6 +49,7 @@ impl Declaration for Process {
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = costs::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/broadcast-consensus.toml",

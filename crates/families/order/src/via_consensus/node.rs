@@ -205,6 +205,13 @@ impl Process {
             Record::Raft(_) | Record::LostDisk => {}
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_majority_up(vec![
+            ("own messages to deliver", self.own_undelivered.len()),
+            ("unanswered requests", self.waiting_clients.len()),
+        ])
+    }
 }
 
 impl Actor for Process {

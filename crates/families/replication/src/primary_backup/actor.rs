@@ -5,6 +5,7 @@ use super::monitor::{Fact, ViewMonitor};
 use super::options::{Mode, Options};
 use super::replica::Replica;
 use super::view_server::ViewServer;
+use quorate::judge::{Leftovers, Rest};
 use quorate::machine::{Request, Response};
 use quorate_engine::ActionCheck;
 use quorate_engine::actor::UpdateGuarantee;
@@ -17,6 +18,13 @@ pub enum PrimaryBackupNode {
 }
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, PrimaryBackupNode>;
+
+impl PrimaryBackupNode {
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let PrimaryBackupNode::Replica(replica) = self else { return Vec::new() };
+        rest.if_all_up(vec![("unanswered requests", replica.queued_requests.len() + replica.operations_awaiting_commit.len())])
+    }
+}
 
 impl Actor for PrimaryBackupNode {
     type Options = Options;

@@ -62,6 +62,7 @@ use options::Options;
 use quorate::check_info::CheckInfo;
 use quorate::history::HistoryAdapter;
 use quorate::job::{ClientOperation, Report};
+use quorate::judge::CountLeftovers;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::metric_info::MetricInfo;
 use quorate::options::OptionRules;
@@ -105,6 +106,7 @@ impl Declaration for PrimaryBackupNode {
         judge::NOTHING_LOST,
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["primary"]), &["one-primary", "handed-over", "leader-actions"])];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["replication/primary-backup.toml", "replication/primary-backup-swarm.toml", "museum/pb-split-brain.toml"];

@@ -99,6 +99,10 @@ impl Node {
         ctx.broadcast(Message::Version(self.log.version().clone()));
         ctx.set_timer(Timer::Interval, ctx.options().interval);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("unanswered requests", self.pending.len())])
+    }
 }
 
 /// The coordinated path.

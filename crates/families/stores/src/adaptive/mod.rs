@@ -47,6 +47,7 @@ impl Declaration for Node {
         (Cases::Writes, &["counted-once"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "stores/adaptive-store-modes.toml",

@@ -66,6 +66,14 @@ impl CacheNode {
         self.dispatch_batches(ctx);
         self.deadlines.arm(ctx);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("open tasks", self.tasks.len()),
+            ("keys being fetched", self.fetches.len()),
+            ("dirty keys", self.dirty.len()),
+        ])
+    }
 }
 
 impl Actor for CacheNode {

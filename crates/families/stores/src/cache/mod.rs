@@ -61,6 +61,7 @@ impl Declaration for CacheNode {
         (Cases::Messages(&["read"]), &["one-fetch", "fetches-end"]),
         (Cases::Writes, &["nothing-lost"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
     const SCENARIOS: &'static [&'static str] = &[

@@ -186,6 +186,10 @@ impl Replica {
         ctx.send(NodeId((ctx.node().0 + self.peer_offset) % ctx.nodes()), Message::Version(self.log.version().clone()));
         ctx.set_timer(Timer::AntiEntropy, ctx.options().interval);
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("open rounds", self.rounds.len())])
+    }
 }
 
 impl Actor for Replica {

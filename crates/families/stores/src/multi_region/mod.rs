@@ -49,6 +49,7 @@ impl Declaration for Replica {
         (Cases::Answers, &["quorums-heard"]),
         (Cases::Records, &["versions-true"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "stores/multi-region.toml",

@@ -37,6 +37,15 @@ impl Node {
         let since = missed_heartbeat.into_iter().chain(self.silent_since.get(&replica).copied()).min();
         since.map_or(0, |since| ctx.monotonic_clock().saturating_sub(since))
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let hints = self.replica.hints.values().map(ChunkMap::len).sum();
+        vec![
+            ("open rounds", self.rounds.count()),
+            ("keys with waiting operations", self.serial_queues.len()),
+            ("hints to hand off", if rest.down_count == 0 { hints } else { 0 }),
+        ]
+    }
 }
 
 impl Actor for Node {

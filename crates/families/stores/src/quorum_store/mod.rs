@@ -68,6 +68,7 @@ impl Declaration for Node {
         (Cases::Writes, &["nothing-lost"]),
         (Cases::Reads, &["fresh-reads"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "stores/quorum-store.toml",

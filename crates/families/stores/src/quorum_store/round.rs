@@ -85,6 +85,10 @@ pub(super) struct OpenRounds {
 }
 
 impl OpenRounds {
+    pub(super) fn count(&self) -> usize {
+        self.by_id.len()
+    }
+
     /// Adds a round that is due after `delay`, or at its operation's deadline.
     fn schedule(&mut self, ctx: &mut Ctx<'_>, id: RoundId, mut round: Box<Round>, delay: Nanos) {
         let now = ctx.monotonic_clock();

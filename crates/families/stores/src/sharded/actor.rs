@@ -33,6 +33,14 @@ impl Node {
             self.resend_timer.arm(ctx, Timer::Resend, ctx.options().resending.interval());
         }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![
+            ("open operations", self.router.is_busy().into()),
+            ("locks or moving keys", self.shard.is_busy().into()),
+            ("changes of members", self.controller.is_busy().into()),
+        ])
+    }
 }
 
 impl Actor for Node {

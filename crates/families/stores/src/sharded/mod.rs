@@ -49,6 +49,7 @@ impl Declaration for Node {
         (Cases::Records, &["keys-held-once"]),
         (Cases::Messages(&["commit", "abort"]), &["commits-unanimous"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const PARTS: &'static [PartTable] = &[by_shard::SHARDS];
     const SCENARIOS: &'static [&'static str] = &[

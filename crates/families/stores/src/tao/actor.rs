@@ -43,6 +43,12 @@ pub(super) struct TaoNode {
     pub deadlines: Deadlines<Alarm>,
 }
 
+impl TaoNode {
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        rest.if_all_up(vec![("open calls", self.calls.len()), ("keys being fetched", self.fetches.len())])
+    }
+}
+
 impl Actor for TaoNode {
     type Options = Settings;
     type Message = Msg;

@@ -47,6 +47,7 @@ impl Declaration for TaoNode {
         (Cases::Answers, &["coherent"]),
         (Cases::Writes, &["nothing-lost"]),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["stores/tao-write.toml", "stores/tao-read-your-writes.toml", "stores/tao-regions.toml", "stores/tao-swarm.toml"];

@@ -3,18 +3,19 @@
 //! | a server that | must have |
 //! |---|---|
 //! | stores an acceptance | promised no higher ballot |
-//! | sends a promise | reported each proposal on its disk from the requested slot on, and compacted none of those slots |
+//! | sends a promise | reported each proposal on its disk from the requested slot on, compacted none of those slots, and renewed no other leader's lease within `election-min` |
 //! | is elected | a quorum's promises of this ballot |
 //! | proposes a value | asked for its slot, and the value of the highest proposal that a quorum has reported there |
 //! | learns a value as the leader | a quorum's acceptances of this ballot in that slot |
 //! | learns a value otherwise | been sent it as chosen, or been sent it in the ballot whose leader announces the slot |
-//! | answers a read | learned all reported slots; without a lease, a quorum's answers to a round that began after the read |
+//! | answers a read | learned all reported slots; a quorum's answers to a round that began after the read, or within a lease |
 
 use super::message::{Batch, HeartbeatResponse, Message, Proposals, Record, Slot, Value};
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
 use crate::ballot_lemmas::{Promises, StoredAcceptor};
+use crate::lease_lemmas::{Grant, LeaseTerms};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::read_rounds::ReadRounds;
@@ -36,6 +37,9 @@ pub(super) struct Lemmas {
     news: News,
     campaign: Campaign,
     tenure: Option<Tenure>,
+    /// The latest heartbeat that has arrived, and the latest that the server has answered at once.
+    contact: Option<(Ballot, Grant)>,
+    grant: Option<Grant>,
 }
 
 #[derive(Default)]
@@ -74,6 +78,11 @@ fn bypasses_log(options: &Options, request: &Request) -> bool {
     options.read_mode != ReadMode::Log && !request.may_change_state()
 }
 
+fn lease_terms(step: &Step<'_, MultiPaxos>) -> Option<LeaseTerms> {
+    let Options { read_mode, election_min, drift_ppm, .. } = *step.options;
+    (read_mode == ReadMode::Lease).then(|| LeaseTerms::new(step.run, election_min, drift_ppm))
+}
+
 fn as_report(slot: Slot, proposal: &Proposal<Value>) -> (Slot, Proposal<Digest>) {
     (slot, Proposal { ballot: proposal.ballot, value: proposal.value.digest() })
 }
@@ -81,7 +90,7 @@ fn as_report(slot: Slot, proposal: &Proposal<Value>) -> (Slot, Proposal<Digest>)
 impl Invariant<MultiPaxos> for Lemmas {
     fn note(&mut self, step: &Step<'_, MultiPaxos>, input: &Input<'_, MultiPaxos>) {
         match *input {
-            Input::Message(from, message) => self.note_message(from, message),
+            Input::Message(from, message) => self.note_message(from, message, step.at),
             Input::Request(operation, request) => {
                 if let Some(tenure) = self.tenure.as_mut().filter(|_| bypasses_log(step.options, request)) {
                     tenure.reads.note_read(operation);
@@ -91,17 +100,26 @@ impl Invariant<MultiPaxos> for Lemmas {
             Input::Restart { .. } => {
                 let disk = std::mem::take(&mut self.disk);
                 let news = News { upto: disk.commit_index, ballot: None };
-                *self = Lemmas { learned_upto: disk.snapshot_last, news, disk, ..Lemmas::default() };
+                *self = Lemmas { learned_upto: disk.snapshot_last, news, disk, grant: self.grant, ..Lemmas::default() };
             }
             _ => {}
         }
     }
 
-    fn check_message(&mut self, _: &Step<'_, MultiPaxos>, _: NodeId, message: &Message) -> Result<(), String> {
+    fn check_message(&mut self, step: &Step<'_, MultiPaxos>, to: NodeId, message: &Message) -> Result<(), String> {
         match *message {
             Message::Prepare(_, first_slot) => self.campaign.first_slot = self.campaign.first_slot.max(first_slot),
-            Message::Promise(ballot, ref reported) => return self.check_promise(ballot, reported),
-            Message::Heartbeat { round, .. } => self.tenure.iter_mut().for_each(|tenure| tenure.reads.note_sent(round)),
+            Message::Promise(ballot, ref reported) => {
+                self.check_promise(ballot, reported)?;
+                if let Some((grant, terms)) = self.grant.filter(|grant| grant.leader != to).zip(lease_terms(step)) {
+                    return grant.check_support(terms, step.at);
+                }
+            }
+            Message::Heartbeat { round, .. } => self.tenure.iter_mut().for_each(|tenure| tenure.reads.note_sent(round, step.at)),
+            Message::HeartbeatResponse(HeartbeatResponse { ballot, .. }) => {
+                let answered = self.contact.filter(|(heard, contact)| (*heard, contact.at) == (ballot, step.at));
+                self.grant = answered.map(|(_, contact)| contact).or(self.grant);
+            }
             _ => {}
         }
         Ok(())
@@ -109,18 +127,15 @@ impl Invariant<MultiPaxos> for Lemmas {
 
     fn check_reply(&mut self, step: &Step<'_, MultiPaxos>, reply: &Reply<'_, MultiPaxos>) -> Result<(), String> {
         let Some(tenure) = self.tenure.as_mut().filter(|_| bypasses_log(step.options, reply.request)) else { return Ok(()) };
-        let round = tenure.reads.finish_read(reply.operation);
+        let round = tenure.reads.finish_read(reply.operation, step.at);
         let inherited = tenure.inherited_upto;
         require(
             self.learned_upto >= inherited,
             format_args!("it has not learned slot {inherited}, which a promise has reported"),
         )?;
-        if step.options.read_mode == ReadMode::Lease {
-            return Ok(());
-        }
         let follower_count = tenure.answered_rounds.values().filter(|answered| **answered >= round).count();
         let quorum = step.options.quorums.phase_2(step.nodes);
-        require_quorum(follower_count + 1, quorum, "an answer to a heartbeat from after the read's arrival")
+        require_quorum(follower_count + 1, quorum, "an answer to a heartbeat from after the read's arrival, or within a lease")
     }
 
     fn check_fact(&mut self, step: &Step<'_, MultiPaxos>, fact: &Fact) -> Result<(), String> {
@@ -150,7 +165,7 @@ impl Invariant<MultiPaxos> for Lemmas {
 }
 
 impl Lemmas {
-    fn note_message(&mut self, from: NodeId, message: &Message) {
+    fn note_message(&mut self, from: NodeId, message: &Message, now: Time) {
         self.news = match *message {
             Message::Accept { batch: Batch { ballot, leader_commit, .. }, .. }
             | Message::Heartbeat { ballot, leader_commit, .. } => News { upto: leader_commit, ballot: Some(ballot) },
@@ -161,6 +176,7 @@ impl Lemmas {
             _ => News::default(),
         };
         match *message {
+            Message::Heartbeat { ballot, .. } => self.contact = Some((ballot, Grant { leader: from, at: now })),
             Message::Prepare(ballot, first_slot) if first_slot > self.disk.snapshot_last => {
                 let asked = self.requests.entry(ballot).or_default();
                 *asked = first_slot.max(*asked);
@@ -235,7 +251,8 @@ impl Lemmas {
             let unlearned = acceptor.accepted.range(self.learned_upto + 1..);
             promises.add(step.node, unlearned.map(|(slot, proposal)| as_report(*slot, proposal)));
         }
-        self.tenure = Some(Tenure { inherited_upto: promises.last_reported_instance().unwrap_or(0), ..Tenure::default() });
+        let inherited_upto = promises.last_reported_instance().unwrap_or(0);
+        self.tenure = Some(Tenure { inherited_upto, reads: ReadRounds::new(lease_terms(step)), ..Tenure::default() });
         promises.check_quorum(step.options.quorums.phase_1(step.nodes))
     }
 

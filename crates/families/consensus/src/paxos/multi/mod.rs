@@ -68,6 +68,7 @@ impl Declaration for MultiPaxos {
         Mistake::WaitForExtraAcceptor.variant(),
         Mistake::PostponeEndlessly.variant(),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/steady.toml",

@@ -438,4 +438,20 @@ impl MultiPaxos {
             "snapshot": self.snapshot_last_slot(),
         })
     }
+
+    /// A deposed leader keeps the id of a command that was lost, because it answers the client if a retry elsewhere succeeds.
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        let every = rest.run.options.snapshot_every;
+        let beyond_snapshot = if every > 0 { self.commit_index - self.snapshot_last_slot() } else { 0 };
+        let mut leftovers = vec![
+            ("unanswered requests", self.requests_awaiting_leader.len()),
+            ("slots beyond snapshot-every", beyond_snapshot.saturating_sub(every) as usize),
+        ];
+        if let Role::Leader(leader) = &self.role {
+            leftovers.push(("proposals in flight", leader.in_flight_proposals.len()));
+            leftovers.push(("commands to apply", leader.pending_operations.len()));
+            leftovers.push(("unanswered reads", leader.reads.len()));
+        }
+        rest.if_down_at_most(self.quorums.spare_count(rest.run.job.setup.nodes), leftovers)
+    }
 }

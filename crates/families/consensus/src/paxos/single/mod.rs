@@ -59,6 +59,7 @@ impl Declaration for Paxos {
         Mistake::WaitForExtraAcceptor.variant(),
         Mistake::ForgottenTimer.variant(),
     ];
+    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",

@@ -363,4 +363,17 @@ impl Paxos {
     fn send_or_handle(&mut self, ctx: Ctx<'_, '_>, to: NodeId, message: Message) {
         if to == self.me { self.message(ctx, to, message) } else { ctx.send(to, message) }
     }
+
+    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        // Each repeat then forces a write of its own, which can overload the disks for ever.
+        if !rest.run.options.group_commit && !rest.run.options.adaptive_resend {
+            return Vec::new();
+        }
+        let leftovers = vec![
+            ("keys with waiting clients", self.waiting_clients.len()),
+            ("open proposals", self.proposers.len() + self.waiting_keys.len()),
+            ("accepted values without a decision", self.undecided_keys.len()),
+        ];
+        rest.if_down_at_most(self.quorums.spare_count(rest.run.job.setup.nodes), leftovers)
+    }
 }

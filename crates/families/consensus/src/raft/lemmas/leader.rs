@@ -3,16 +3,15 @@
 //! | a leader that | must have |
 //! |---|---|
 //! | commits an entry | a quorum's acknowledgements, in this term, of an entry of this term at or after it (§5.4.2) |
-//! | answers a read | committed an entry of this term; without a lease, a quorum's answers to a round that began after the read (§8) |
+//! | answers a read | committed an entry of this term; a quorum's answers to a round that began after the read (§8), or within a lease and before any transfer |
 //! | changes the members | committed the previous change; unless it only leaves joint consensus, also an entry of this term |
 
 use crate::raft::config::{Configuration, Server};
 use crate::raft::log::{Index, Term};
-use crate::raft::options::ReadMode;
 use crate::raft::server::Raft;
 use crate::read_rounds::ReadRounds;
 use quorate::invariants::{Step, require};
-use quorate::prelude::{NodeId, OpId};
+use quorate::prelude::{NodeId, OpId, Time};
 
 /// What a server has done and received since its election.
 pub(super) struct Tenure {
@@ -53,7 +52,7 @@ impl Tenure {
             configuration,
             configuration_index,
             responses: vec![Responses::default(); step.nodes as usize],
-            reads: ReadRounds::default(),
+            reads: ReadRounds::new(super::lease_terms(step)),
         }
     }
 
@@ -83,11 +82,11 @@ impl Tenure {
         require(has_quorum, format_args!("no majority has acknowledged an entry of term {} at or after it", self.term))
     }
 
-    pub(super) fn check_read(&mut self, mode: ReadMode, operation: OpId, last_applied: Index) -> Result<(), String> {
-        let round = self.reads.finish_read(operation);
+    pub(super) fn check_read(&mut self, operation: OpId, now: Time, last_applied: Index) -> Result<(), String> {
+        let round = self.reads.finish_read(operation, now);
         self.require_own_commit(last_applied)?;
-        let is_confirmed = mode == ReadMode::Lease || self.has_quorum(true, |responses| responses.round >= round);
-        require(is_confirmed, "no majority has answered a heartbeat that it sent after the read arrived")
+        let is_confirmed = self.has_quorum(true, |responses| responses.round >= round);
+        require(is_confirmed, "no majority has answered a heartbeat that it sent after the read arrived, or within a lease")
     }
 
     pub(super) fn check_change(&mut self, next: &Configuration, last_applied: Index) -> Result<(), String> {
