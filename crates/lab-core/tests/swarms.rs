@@ -1,17 +1,18 @@
 //! Each value of an option and each feature of the five main families must be active in one of the seeds that CI runs of its swarms.
+//! The cases of `scenarios/classic`, which have the harshest faults, must reach every option and kind of request by themselves.
 
-use crate::common::parse_valid;
+use crate::common::{parse_scenario, parse_valid};
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_engine::topology::Topology;
-use quorate_engine::workload::{LoadModel, Population, ReplicaChoice};
+use quorate_engine::workload::{LoadModel, OperationMix, Population, ReplicaChoice};
 use quorate_harness::job::{Job, ReportDetail};
 use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, OptionType, OptionValue, Tuning};
 use quorate_harness::registry::ProtocolRef;
 use quorate_scenario::plan::Plan;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const FAMILIES: [&str; 5] = ["epidemic", "commit", "consensus", "crdt", "order"];
 
@@ -20,6 +21,23 @@ const WITHOUT_INITIAL_STATE: [&str; 4] = ["or-map", "shopping-cart", "text", "re
 
 /// A ring promises no progress unless this timeout outlasts two rotations.
 const MUST_OUTLAST_ROUND_TRIP: &str = "token-timeout";
+
+/// These values assume a network that loses no message.
+const UNFIT_FOR_CLASSIC: [&str; 3] = ["links = given", "repair = false", "termination = skeen"];
+
+type Weight = fn(&OperationMix) -> u32;
+
+const KINDS_OF_REQUEST: [(&str, Weight); 9] = [
+    ("reads", |mix| mix.reads),
+    ("updates", |mix| mix.updates),
+    ("removes", |mix| mix.removes),
+    ("cas", |mix| mix.cas),
+    ("transactions", |mix| mix.transactions),
+    ("locks", |mix| mix.locks),
+    ("joins", |mix| mix.joins),
+    ("leaves", |mix| mix.leaves),
+    ("transfers", |mix| mix.transfers),
+];
 
 /// One seed of a swarm.
 struct Run<'a> {
@@ -79,6 +97,14 @@ fn features_of_option(field: &'static Field) -> Vec<Feature> {
     }
 }
 
+/// A protocol accepts the kinds of request that its swarms send.
+fn features_of_requests(swarms: &[Plan]) -> impl Iterator<Item = Feature> {
+    let populations = || swarms.iter().flat_map(|swarm| swarm.populations.iter());
+    let sent =
+        KINDS_OF_REQUEST.into_iter().filter(move |(_, weight)| populations().any(|entry| weight(&entry.population.mix) > 0));
+    sent.map(|(name, weight)| feature(name, move |run| run.setup.populations.iter().any(|clients| weight(&clients.mix) > 0)))
+}
+
 fn features_of_timeouts(entry: &ProtocolRef) -> impl Iterator<Item = Feature> {
     let is_timeout =
         |tuning| matches!(tuning, Tuning::ResendInterval | Tuning::Period | Tuning::Timeout | Tuning::ElectionTimeout);
@@ -136,16 +162,26 @@ fn is_left_to_the_soak(file: &str) -> bool {
     file.ends_with("recovery-cost-swarm.toml") || repeats_stress_swarm && file.ends_with("cost-swarm.toml")
 }
 
+fn scenario_folder() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios")
+}
+
+fn classic_cases(name: &str) -> Vec<Plan> {
+    let text = std::fs::read_to_string(scenario_folder().join(format!("classic/{name}-swarm.toml"))).expect("the file exists");
+    let file: toml::Table = toml::from_str(&text).expect("the file is TOML");
+    let names = file["cases"].as_table().expect("the file has cases").keys();
+    names.map(|name| parse_scenario(&text, &[&format!("case={name}")]).unwrap_or_else(|errors| panic!("{errors}"))).collect()
+}
+
 fn swarms_of(entry: &ProtocolRef) -> Vec<Plan> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
+    let folder = scenario_folder();
     let files = entry.scenarios.iter().filter(|file| file.ends_with("swarm.toml") && !is_left_to_the_soak(file));
     let swarms = files.map(|file| parse_valid(std::fs::read(folder.join(file)).expect("a listed scenario exists")));
     swarms.filter(|swarm| swarm.protocol.name == entry.name && !swarm.ci.skip).collect()
 }
 
 /// Takes the swarms in turn, because the first few seeds of each reach most features.
-fn unreached_features(entry: &ProtocolRef, swarms: &[Plan]) -> Vec<String> {
-    let mut features = features_of(entry);
+fn unreached_features(mut features: Vec<Feature>, entry: &ProtocolRef, swarms: &[Plan]) -> Vec<String> {
     for index in 0..swarms.iter().map(|swarm| swarm.ci.seeds).max().unwrap_or(0) {
         for swarm in swarms.iter().filter(|swarm| index < swarm.ci.seeds) {
             if features.is_empty() {
@@ -164,10 +200,28 @@ fn every_feature_is_active_in_a_swarm() {
     let mut gaps = Vec::new();
     for protocol in registry.iter().filter(|protocol| FAMILIES.contains(&protocol.family)) {
         let entry = registry.find_ref(protocol.name).expect("the registry has its own protocols");
-        let unreached = unreached_features(entry, &swarms_of(entry));
+        let unreached = unreached_features(features_of(entry), entry, &swarms_of(entry));
         gaps.extend((!unreached.is_empty()).then(|| format!("{}: {}", protocol.name, unreached.join(", "))));
     }
     assert!(gaps.is_empty(), "no seed that CI runs of a swarm has these; draw them in a new swarm:\n{}", gaps.join("\n"));
+}
+
+#[test]
+#[ignore = "slow: draws some thousand scenarios"]
+fn the_classic_cases_of_a_protocol_reach_all_its_options_and_requests() {
+    let registry = quorate_protocols::registry::builtin();
+    let cases = Vec::from_iter(FAMILIES.into_iter().chain(["options"]).flat_map(classic_cases));
+    let mut gaps = Vec::new();
+    for name in BTreeSet::from_iter(cases.iter().map(|case| case.protocol.name)) {
+        let entry = registry.find_ref(name).expect("the registry has its own protocols");
+        let swarms = swarms_of(entry);
+        let features = entry.options.iter().flat_map(features_of_option).chain(features_of_requests(&swarms));
+        let required = features.filter(|feature| !UNFIT_FOR_CLASSIC.contains(&feature.name.as_str()));
+        let own_cases = Vec::from_iter(cases.iter().filter(|case| case.protocol.name == name).cloned());
+        let unreached = unreached_features(required.collect(), entry, &own_cases);
+        gaps.extend((!unreached.is_empty()).then(|| format!("{name}: {}", unreached.join(", "))));
+    }
+    assert!(gaps.is_empty(), "no seed that CI runs of a classic case has these:\n{}", gaps.join("\n"));
 }
 
 #[test]
@@ -185,7 +239,7 @@ fn an_option_counts_only_where_it_has_an_effect() {
     let entry = registry.find_ref("raft").expect("Raft is built in");
     let unreached = |more: &str| {
         let swarm = parse_valid(format!("schema = 2\nname = 'x'\nduration = '1s'\nnodes = 3\nprotocol = 'raft'\n{more}"));
-        let features = unreached_features(entry, &[swarm]);
+        let features = unreached_features(features_of(entry), entry, &[swarm]);
         ["small disks", "reclaim-space = true", "a round trip above heartbeat"].map(|name| features.contains(&name.to_string()))
     };
     assert_eq!(unreached(""), [true, true, true]);
