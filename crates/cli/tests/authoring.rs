@@ -76,7 +76,8 @@ pub(crate) const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
 
 #[test]
 fn every_scenario_and_every_table_validates() {
-    let classic = ["commit", "consensus", "crdt", "epidemic", "order"].map(|family| format!("classic/{family}-swarm.toml"));
+    let classic = ["cheapest", "commit", "consensus", "crdt", "epidemic", "growth", "options", "order"]
+        .map(|name| format!("classic/{name}-swarm.toml"));
     let names = [sample(4, scenarios()), sample(1, tables()), classic.to_vec()].concat();
     let files: Vec<String> = names.iter().map(|name| scenario(name)).collect();
     let validate_files: Vec<&str> = ["validate"].into_iter().chain(files.iter().map(String::as_str)).collect();

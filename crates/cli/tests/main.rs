@@ -41,6 +41,7 @@ mod judging;
 mod lasting_faults;
 mod laws;
 mod leader_gaps;
+mod leftovers;
 mod limiting_options;
 mod limits;
 mod lists;

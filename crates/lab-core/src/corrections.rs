@@ -259,6 +259,12 @@ const CORRECTIONS: &[Correction] = &[
         can_cause: |plan, change| change == Change::Run && plan.protocol.family == "commit",
     },
     Correction {
+        name: "lone-broadcaster",
+        text: "a single process stops its timer of retransmissions after a restart",
+        after: [0, 1, 12],
+        can_cause: |plan, change| change == Change::Run && plan.protocol.family == "order" && plan.nodes == 1,
+    },
+    Correction {
         name: "nothing-left-over",
         text: "a run that has come to rest fails if a node keeps open work for ever",
         after: [0, 1, 12],

@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_testkit::sample;
-use quorate_testkit::seeds::assert_fails;
+use quorate_testkit::seeds::{assert_fails, assert_holds};
 
 #[test]
 fn a_mistake_fails_at_the_step_that_it_breaks() {
@@ -15,6 +15,8 @@ fn a_mistake_fails_at_the_step_that_it_breaks() {
         ("raft/late-swarm variant=config-on-commit", 1, "has not adopted this configuration"),
         ("raft/late-swarm variant=vote-by-length", 6, "its log ends with entry"),
         ("raft/late-swarm variant=local-read", 6, "no majority has answered a heartbeat"),
+        ("raft/lease-swarm variant=lease-from-answer", 1, "or within a lease"),
+        ("raft/swarm variant=lease-without-bound", 1, "or within a lease"),
         ("paxos/swarm variant=accept-no-promise", 1, "a promise of the higher ballot"),
         ("paxos/multi-swarm variant=state-ttl", 3, "does not report the proposal"),
         ("epaxos/recovery-swarm variant=one-ballot", 1, "the vote on its disk is"),
@@ -23,4 +25,9 @@ fn a_mistake_fails_at_the_step_that_it_breaks() {
     for (scenario, seed, reason) in sample(2, cases) {
         assert_fails(&SUITE, scenario, seed, reason);
     }
+}
+
+#[test]
+fn a_lease_ends_when_a_later_leader_is_heard() {
+    assert_holds(&SUITE, "paxos/multi-lock-swarm", 5124);
 }

@@ -2,6 +2,7 @@
 
 mod costs;
 mod isis;
+mod lemmas;
 mod recovery;
 
 use quorate_engine::setup::Setup;

@@ -23,7 +23,8 @@ use quorate_engine::workload::{LoadModel, RequestTrace};
 use quorate_harness::check_info::CheckInfo;
 use quorate_harness::job::{Job, Report, ReportDetail};
 use quorate_harness::judge::{
-    Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of, verdict_of,
+    Finding, LINEARIZABLE, NOTHING_LEFT_OVER, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of,
+    verdict_of,
 };
 use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
@@ -59,13 +60,21 @@ const LONG_TIMERS_AWAITED: u64 = 16;
 /// Makes each violation undecided that a longer run does not confirm. Undecided checks that hold in that run get the same advice.
 pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     let suspects = if report.outcome.stopped == StopReason::Quiet { Vec::new() } else { suspects(plan, job, report) };
-    for (mut finding, remedy) in try_longer_runs(plan, job, &report.outcome, suspects, &mut is_unsettled) {
+    let (leftovers, others) = suspects.into_iter().partition(is_leftover);
+    let unconfirmed =
+        [others, leftovers].map(|suspects| try_longer_runs(plan, job, &report.outcome, suspects, &mut is_unsettled));
+    for (mut finding, remedy) in unconfirmed.into_iter().flatten() {
         if finding.status == Status::Undecided {
             finding.evidence = std::mem::take(&mut finding.reason);
         }
         report.overrule(finding.check, finding.because(Status::TooShort, remedy));
     }
     lasting_faults::withdraw_hindered_violations(plan, job, report);
+}
+
+/// A node may work on a leftover for many timeouts, with nothing to show but its records. So it needs more patience than the others.
+fn is_leftover(finding: &Finding) -> bool {
+    finding.check == NOTHING_LEFT_OVER.name
 }
 
 fn is_unsettled(later: &Finding, _: &Outcome) -> bool {
@@ -113,8 +122,9 @@ fn try_longer_runs(
     let timer = longest_timer(plan, job, outcome);
     let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never())
         || outcome.faults().obstacle_among(&[Impairment::Degraded]).is_some();
-    let timers_awaited = if timer > duration || loses_messages { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED };
-    let mut previous = (Progress::of(outcome), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
+    let is_patient = suspects.iter().all(is_leftover);
+    let timers_awaited = if timer > duration || loses_messages || is_patient { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED };
+    let mut previous = (Progress::of(outcome, is_patient), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
     while suspects.iter().any(Finding::is_refuted) {
         let Some(longer) = run_longer(plan, job, quiet) else { break };
         let settings = settings_for_longer_run(plan, outcome, quiet) + disk_proviso(job);
@@ -132,8 +142,10 @@ fn try_longer_runs(
             break;
         }
 
-        let current =
-            (Progress::of(&longer.outcome), suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect());
+        let current = (
+            Progress::of(&longer.outcome, is_patient),
+            suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect(),
+        );
         let has_backlog = current.0 != previous.0 || longest_wait(&longer.outcome) > quiet / (2 * GROWTH);
         let has_waited = quiet >= job.setup.round.saturating_mul(QUIET_ROUNDS_MIN);
         // On an ordered link, one late message holds back all that follow.
@@ -236,15 +248,17 @@ struct Progress {
     answered_count: usize,
     update_count: usize,
     copy_count: u64,
+    forced_write_count: u64,
 }
 
 impl Progress {
-    fn of(outcome: &Outcome) -> Progress {
+    fn of(outcome: &Outcome, counts_writes: bool) -> Progress {
         let updates = &outcome.convergence.updates;
         Progress {
             answered_count: answered_operations(outcome).count(),
             update_count: updates.len(),
             copy_count: updates.iter().map(|update| u64::from(update.holders)).sum(),
+            forced_write_count: if counts_writes { outcome.ledger.forced_writes } else { 0 },
         }
     }
 }

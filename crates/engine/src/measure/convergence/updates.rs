@@ -18,6 +18,10 @@ pub(super) struct UpdateTracker {
     /// The number of `updates` for which `TrackedUpdate::is_missing` holds, maintained incrementally.
     pub(super) missing_count: u32,
     updates: Vec<TrackedUpdate>,
+    /// The updates before `sifted_until` that had no successor when a replica last left or joined, in ascending order. The others
+    /// before it need no holders.
+    current: Vec<u32>,
+    sifted_until: u32,
     /// A bitmap of holders for each update: one bit per node, `words_per_update` words per update.
     holder_bits: Vec<u64>,
     words_per_update: usize,
@@ -78,6 +82,8 @@ impl UpdateTracker {
             live_replicas: nodes,
             missing_count: 0,
             updates: Vec::new(),
+            current: Vec::new(),
+            sifted_until: 0,
             holder_bits: Vec::new(),
             words_per_update: (nodes as usize).div_ceil(64),
             curves: CoverageCurves::new(round_length),
@@ -167,6 +173,10 @@ impl UpdateTracker {
                 }
             }
             self.even_until += 1;
+            if self.even_until < self.sifted_until {
+                let next = self.current.get(self.current.partition_point(|index| *index < self.even_until));
+                self.even_until = next.copied().unwrap_or(self.sifted_until);
+            }
         }
         false
     }
@@ -260,6 +270,8 @@ impl UpdateTracker {
 
     /// Records that a replica crashed or stopped being a replica, so that it no longer holds any update.
     pub(super) fn remove_replica(&mut self, now: Time, node: NodeId) {
+        self.sift();
+        self.missing_count -= self.missing_among_current();
         for index in 0..self.updates.len() as u32 {
             let (word, bit) = self.holder_bit(node, index);
             if self.holder_bits[word] & bit != 0 {
@@ -269,13 +281,28 @@ impl UpdateTracker {
             }
         }
         self.live_replicas -= 1;
-        self.recount_missing();
+        self.missing_count += self.missing_among_current();
     }
 
     /// Records that a replica started. The replica holds no updates until it reports them.
     pub(super) fn add_replica(&mut self) {
+        self.sift();
+        self.missing_count -= self.missing_among_current();
         self.live_replicas += 1;
-        self.recount_missing();
+        self.missing_count += self.missing_among_current();
+    }
+
+    fn sift(&mut self) {
+        let update_count = self.updates.len() as u32;
+        self.current.extend(self.sifted_until..update_count);
+        self.sifted_until = update_count;
+        self.current.retain(|index| self.updates[*index as usize].successor.is_none());
+    }
+
+    /// Whether any other update is missing depends neither on its holders nor on the live replicas.
+    fn missing_among_current(&self) -> u32 {
+        let is_missing = |index: &&u32| self.updates[**index as usize].is_missing(self.guarantee, self.live_replicas);
+        self.current.iter().filter(is_missing).count() as u32
     }
 
     /// Returns the word index in `holder_bits` and the bitmask for a node and an update.
@@ -302,7 +329,6 @@ impl UpdateTracker {
         self.missing_count = self.missing_count + u32::from(is_now_missing) - u32::from(was_missing);
     }
 
-    /// Recomputes `missing_count`. Needed when the number of live replicas has changed, because that affects all updates.
     fn recount_missing(&mut self) {
         let missing = self.updates.iter().filter(|tracked| tracked.is_missing(self.guarantee, self.live_replicas));
         self.missing_count = missing.count() as u32;

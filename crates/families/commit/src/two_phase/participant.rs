@@ -315,8 +315,8 @@ impl Node {
         self.apply_decision(ctx, tx, commit);
         if tx.origin == ctx.node() && coordinator != ctx.node() {
             match commit {
-                // Only the coordinator has the values read, and it repeats a commit until that is acknowledged.
-                true if from == coordinator => self.client_table.reply(ctx, tx.operation, &reads),
+                // Only the coordinator has the values read, so wait for it if it repeats its commit.
+                true if from == coordinator || !options.requires_ack(true) => self.client_table.reply(ctx, tx.operation, &reads),
                 true => {}
                 // The coordinator may never hear of a transaction that a peer has aborted.
                 false => self.client_table.reply_aborted(ctx, tx),

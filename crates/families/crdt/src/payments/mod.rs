@@ -41,7 +41,6 @@ impl Declaration for Payments {
     const SOURCE: &'static str = "Helland 2012";
     const CONVERGES: bool = true;
     const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
-    const LEFTOVERS: Option<CountLeftovers<Self::Actor>> = Some(Self::Actor::leftovers);
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/payments.toml",

@@ -132,10 +132,6 @@ impl PaymentNode {
             }
         }
     }
-
-    pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
-        rest.if_all_up(vec![("unanswered requests", self.pending_requests.len())])
-    }
 }
 
 fn extend_digest(digest: u64, charge: &Charge) -> u64 {

@@ -239,6 +239,10 @@ impl Node {
     }
 
     pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
+        // Only a contact cools a rumor.
+        if rest.run.job.setup.nodes == 1 {
+            return Vec::new();
+        }
         rest.if_all_up(vec![("hot rumors", self.hot_rumors.len())])
     }
 }

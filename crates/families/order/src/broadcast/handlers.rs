@@ -67,7 +67,7 @@ impl Process {
         }
     }
 
-    fn stop_tracking_if_held_by_all(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
+    pub(super) fn stop_tracking_if_held_by_all(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
         if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) && ctx.options().mistake != Some(Mistake::NeverForgets) {
             // Deliver first, because uniform delivery needs the holder count that `forget` discards.
             self.deliver_ready(ctx);

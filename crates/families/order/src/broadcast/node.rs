@@ -132,6 +132,8 @@ impl Process {
             self.track_holders(ctx, id);
             if self.must_retransmit(ctx, id.origin) {
                 self.ack_tracker.start_retransmitting(id);
+                // A lone process gets no acknowledgement.
+                self.stop_tracking_if_held_by_all(ctx, id);
             }
         }
     }

@@ -4,6 +4,7 @@
 use super::{Finding, byzantine_node, lost_disk};
 use crate::jobs::check_info::CheckInfo;
 use crate::judging::run_view::RunView;
+use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{Actor, NodeId};
 
@@ -14,7 +15,7 @@ pub const NOTHING_LEFT_OVER: CheckInfo = CheckInfo::new(
 );
 
 /// What a node should no longer have, as in `vec![("undecided transactions", 2)]`. A count of 0 is right. An empty list says that the
-/// node may wait for ever, because it needs a node that is down.
+/// node may wait for ever, as when it needs a node that is down.
 pub type Leftovers = Vec<(&'static str, usize)>;
 
 /// The type of [`Declaration::LEFTOVERS`](crate::prelude::Declaration::LEFTOVERS).
@@ -51,12 +52,18 @@ pub(crate) fn judge_leftovers<A: Actor>(run: &RunView<'_, A>, count: CountLeftov
     judge(&mut run.live().map(|(node, actor)| (NodeId(node), count(actor, &rest))), outcome)
 }
 
+/// Most protocols cannot tell such a node from one that has lost its disk.
+fn new_disk(outcome: &Outcome) -> Option<&'static str> {
+    let absences = outcome.faults().periods(&[Impairment::Absent]);
+    (!absences.all().is_empty()).then_some("a node joined or left, and so has no disk or a new one")
+}
+
 fn judge(by_node: &mut dyn Iterator<Item = (NodeId, Leftovers)>, outcome: &Outcome) -> Finding {
-    let mut finding = Finding::not_judged("the protocol waits for nodes that are down until the end");
+    let mut finding = Finding::not_judged("the protocol may wait for ever with these nodes up");
     for (node, leftovers) in by_node.filter(|(_, leftovers)| !leftovers.is_empty()) {
         if let Some((things, count)) = leftovers.into_iter().find(|(_, count)| *count > 0) {
             let violation = Finding::stalled(format!("{node} still has {things} ({count})")).on(node);
-            return violation.unless(lost_disk(outcome).or(byzantine_node(outcome)));
+            return violation.unless(lost_disk(outcome).or(new_disk(outcome)).or(byzantine_node(outcome)));
         }
         finding = Finding::default().with_cases(outcome.operations.len());
     }

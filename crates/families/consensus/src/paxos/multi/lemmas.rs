@@ -39,7 +39,7 @@ pub(super) struct Lemmas {
     tenure: Option<Tenure>,
     /// The latest heartbeat that has arrived, and the latest that the server has answered at once.
     contact: Option<(Ballot, Grant)>,
-    grant: Option<Grant>,
+    grant: Option<(Ballot, Grant)>,
 }
 
 #[derive(Default)]
@@ -111,14 +111,16 @@ impl Invariant<MultiPaxos> for Lemmas {
             Message::Prepare(_, first_slot) => self.campaign.first_slot = self.campaign.first_slot.max(first_slot),
             Message::Promise(ballot, ref reported) => {
                 self.check_promise(ballot, reported)?;
-                if let Some((grant, terms)) = self.grant.filter(|grant| grant.leader != to).zip(lease_terms(step)) {
+                // A promise of a lower ballot may have waited for the disk, and elects nobody.
+                let grant = self.grant.filter(|(leased, grant)| *leased < ballot && grant.leader != to);
+                if let Some(((_, grant), terms)) = grant.zip(lease_terms(step)) {
                     return grant.check_support(terms, step.at);
                 }
             }
             Message::Heartbeat { round, .. } => self.tenure.iter_mut().for_each(|tenure| tenure.reads.note_sent(round, step.at)),
             Message::HeartbeatResponse(HeartbeatResponse { ballot, .. }) => {
                 let answered = self.contact.filter(|(heard, contact)| (*heard, contact.at) == (ballot, step.at));
-                self.grant = answered.map(|(_, contact)| contact).or(self.grant);
+                self.grant = answered.or(self.grant);
             }
             _ => {}
         }
@@ -175,6 +177,14 @@ impl Lemmas {
             }
             _ => News::default(),
         };
+        // The election of a later leader shows that the lease has ended.
+        if let Message::Accept { batch: Batch { ballot, .. }, .. }
+        | Message::Chosen(Batch { ballot, .. })
+        | Message::Heartbeat { ballot, .. }
+        | Message::InstallSnapshot(ballot, _) = *message
+        {
+            self.grant.take_if(|(leased, _)| *leased < ballot);
+        }
         match *message {
             Message::Heartbeat { ballot, .. } => self.contact = Some((ballot, Grant { leader: from, at: now })),
             Message::Prepare(ballot, first_slot) if first_slot > self.disk.snapshot_last => {

@@ -365,10 +365,6 @@ impl Paxos {
     }
 
     pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
-        // Each repeat then forces a write of its own, which can overload the disks for ever.
-        if !rest.run.options.group_commit && !rest.run.options.adaptive_resend {
-            return Vec::new();
-        }
         let leftovers = vec![
             ("keys with waiting clients", self.waiting_clients.len()),
             ("open proposals", self.proposers.len() + self.waiting_keys.len()),
