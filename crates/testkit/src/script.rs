@@ -7,8 +7,8 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::job::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
-use quorate_harness::judge::{Status, finding_of};
+use quorate_harness::job::{Check, ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
+use quorate_harness::judge::{NOTHING_LEFT_OVER, Status, finding_of};
 use quorate_harness::options::{OptionValue, Values};
 use std::ops::Range;
 
@@ -114,18 +114,23 @@ pub fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Se
     with_disks(Setup { faults, ..fault_free }, Distribution::Constant { ns: MILLISECOND })
 }
 
+/// A script ends at a fixed time, and only `quorate-run` tells a leftover from work that is under way.
+fn decided_checks(report: &Report) -> impl Iterator<Item = &Check> {
+    report.checks.iter().filter(|check| check.name != NOTHING_LEFT_OVER.name)
+}
+
 /// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".
 #[track_caller]
 pub fn assert_passed(report: &Report, case: impl std::fmt::Display) {
     let status = |check| finding_of(check, &report.outcome).status;
     assert!(report.checks.iter().any(|check| status(check) == Status::Held), "{case}: no check saw anything");
-    for check in report.checks.iter().filter(|check| status(check) != Status::NothingSeen) {
+    for check in decided_checks(report).filter(|check| status(check) != Status::NothingSeen) {
         assert_eq!(check.verdict.name(), "ok", "{case}: {}: {}", check.name, check.verdict.evidence());
     }
 }
 
 pub fn assert_no_violation(report: &Report) {
-    for check in &report.checks {
+    for check in decided_checks(report) {
         assert_ne!(check.verdict.name(), "violation", "{}: {}", check.name, check.verdict.evidence());
     }
 }
