@@ -223,8 +223,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn record_new_violations(&mut self, node: NodeId, violations: Vec<PropertyViolation>) {
+        if !violations.is_empty() {
+            self.record_each_new_violation(node, violations);
+        }
+    }
+
+    #[cold]
+    fn record_each_new_violation(&mut self, node: NodeId, violations: Vec<PropertyViolation>) {
         for violation in violations {
             if self.is_new_violation(node, violation.property) {
                 self.record_violation(node, violation);

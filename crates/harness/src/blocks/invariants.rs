@@ -36,9 +36,14 @@ use std::fmt::{Debug, Display};
 ///
 /// # Errors
 /// `reason`, unless the condition `holds`.
-#[inline]
+#[inline(always)]
 pub fn require(holds: bool, reason: impl Display) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(reason.to_string()) }
+    if holds { Ok(()) } else { Err(spell_out(&reason)) }
+}
+
+#[cold]
+fn spell_out(reason: &dyn Display) -> String {
+    reason.to_string()
 }
 
 /// # Errors

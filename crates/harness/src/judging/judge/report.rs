@@ -148,6 +148,7 @@ pub fn first_reason<'a>(reasons: &[(bool, &'a str)]) -> Option<&'a str> {
 ///
 /// # Errors
 /// If the property does not hold.
+#[inline(always)]
 pub fn require(holds: bool, check: impl CheckName, evidence: impl FnOnce() -> String) -> Result<(), PropertyViolation> {
     if holds { Ok(()) } else { Err(PropertyViolation { property: check.check_name(), evidence: evidence() }) }
 }
