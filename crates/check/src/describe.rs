@@ -1,9 +1,25 @@
 //! Formats operations and times for violation messages and reports.
 
-use crate::history::{Access, Act, Answer, Call, History, Model, Operation, ReadResult, TimeUnit, Value, read_results, write};
+use crate::history::{
+    Access, Act, Answer, Call, History, Model, Operation, Outcome, ReadResult, TimeUnit, Value, read_results, write,
+};
 
 /// Describes an operation with its invocation and response times: `process 4's read of 5 (2.1s to 2.3s)`.
 pub fn describe_operation(history: &History, operation: &Operation, with_key: bool) -> String {
+    let (subject, invoke) = (name_operation(history, operation, with_key), describe_time(history, operation.invoke));
+    match operation.response {
+        Some(response) => format!("{subject} ({invoke} to {})", describe_time(history, response)),
+        None => format!("{subject} (from {invoke}, no response)"),
+    }
+}
+
+/// Describes an operation as it was before its response: `process 4's read (from 2.1s, still open)`.
+pub(crate) fn describe_open_operation(history: &History, operation: &Operation, with_key: bool) -> String {
+    let open = Operation { outcome: Outcome::Unknown, response: None, ..operation.clone() };
+    format!("{} (from {}, still open)", name_operation(history, &open, with_key), describe_time(history, open.invoke))
+}
+
+fn name_operation(history: &History, operation: &Operation, with_key: bool) -> String {
     let mut label = operation_label(history, operation, with_key);
     // In a sentence, `read 5` could be mistaken for the fifth read.
     if let (Call::Write(_) | Call::Append(_) | Call::Insert(_), _) | (Call::Read | Call::Take, Some(_)) =
@@ -11,11 +27,7 @@ pub fn describe_operation(history: &History, operation: &Operation, with_key: bo
     {
         label = label.replacen(' ', " of ", 1);
     }
-    let (process, invoke) = (operation.process_name(), describe_time(history, operation.invoke));
-    match operation.response {
-        Some(response) => format!("{process}'s {label} ({invoke} to {})", describe_time(history, response)),
-        None => format!("{process}'s {label} (from {invoke}, no response)"),
-    }
+    format!("{}'s {label}", operation.process_name())
 }
 
 /// Describes the request and its answer, if any: `read 5`. `with_key` appends the key: `read 5 at x`.

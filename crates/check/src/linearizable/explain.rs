@@ -326,7 +326,8 @@ fn describe_prefix(
     } else {
         let hidden_count = order.len().saturating_sub(OPERATIONS_SHOWN_MAX);
         let hidden = (hidden_count > 0).then(|| pluralize(hidden_count as u64, "earlier operation"));
-        let items: Vec<String> = hidden.into_iter().chain(order[hidden_count..].iter().map(describe_at)).collect();
+        let describe_placed = |index: &u32| describe_as_of(part, *index, cutoff);
+        let items: Vec<String> = hidden.into_iter().chain(order[hidden_count..].iter().map(describe_placed)).collect();
         let completed = pluralize(returned_count as u64, "completed operation");
         format!(
             "\nbefore {end_time} the history is linearizable ({completed}), in this order: {}; after that, {state}",
@@ -346,6 +347,16 @@ fn describe_prefix(
         text += &format!("\nstill in progress at {end_time}: {}", list_first(&latest_first, describe_at));
     }
     text
+}
+
+/// The search up to `cutoff` does not know a later answer, so its order may give that operation another result.
+fn describe_as_of(part: &Part<'_>, index: u32, cutoff: i64) -> String {
+    let operation = &part.history.operations[index as usize];
+    let with_key = part.keys.len() > 1;
+    if operation.response.is_none_or(|response| response <= cutoff) {
+        return describe::describe_operation(part.history, operation, with_key);
+    }
+    describe::describe_open_operation(part.history, operation, with_key)
 }
 
 /// Explains why a part is not sequentially consistent.

@@ -13,7 +13,7 @@ const LABEL_PADDING: usize = 3;
 const UNPLACEABLE_MARK: &str = "  <- cannot be ordered";
 
 /// Draws the operations, given as indices into the history, and marks `unplaceable`, the operation that cannot be linearized. If
-/// the drawing is too wide, omits operations, earliest response first.
+/// the drawing is too wide, omits those that were last heard of earliest.
 pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>) -> String {
     let history = part.history;
     let operation = |index: u32| &history.operations[index as usize];
@@ -42,10 +42,8 @@ pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>
             bars.iter_mut().zip(LETTERS.chars()).for_each(|(bar, letter)| bar.label = letter.to_string());
             continue;
         }
-        // Drop the operation that ended first: it is the least relevant to the violation.
-        let earliest = (0..bars.len())
-            .filter(|bar| !bars[*bar].is_unplaceable)
-            .min_by_key(|bar| bars[*bar].operation.response.unwrap_or(i64::MAX));
+        let earliest =
+            (0..bars.len()).filter(|bar| !bars[*bar].is_unplaceable).min_by_key(|bar| last_heard(bars[*bar].operation));
         let Some(dropped) = earliest else { return text };
         bars.remove(dropped);
         legend.remove(dropped);
@@ -64,16 +62,21 @@ pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>
     text
 }
 
-/// Keeps at most `LETTERS.len()` operations, in history order: `unplaceable` and the operations with the latest responses.
+/// Keeps at most `LETTERS.len()` operations, in history order: `unplaceable` and the latest others.
 fn keep_latest_operations(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>) -> Vec<u32> {
     let mut kept = operations.to_vec();
     if kept.len() > LETTERS.len() {
-        let response = |index: &u32| part.history.operations[*index as usize].response.unwrap_or(i64::MAX);
-        kept.compact_sort_by_key(|index| std::cmp::Reverse((unplaceable == Some(*index), response(index))));
+        let time = |index: &u32| last_heard(&part.history.operations[*index as usize]);
+        kept.compact_sort_by_key(|index| std::cmp::Reverse((unplaceable == Some(*index), time(index))));
         kept.truncate(LETTERS.len());
         kept.sort_unstable();
     }
     kept
+}
+
+/// An old timeout says less about the violation than a recent answer, although it never ends.
+fn last_heard(operation: &Operation) -> i64 {
+    operation.response.unwrap_or(operation.invoke)
 }
 
 /// One-letter labels that replace long labels; a legend below the drawing expands them.

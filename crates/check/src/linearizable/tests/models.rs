@@ -85,6 +85,32 @@ fn a_violation_is_explained() {
 }
 
 #[test]
+fn the_order_before_a_violation_shows_no_answer_that_came_later() {
+    let lines = [
+        "0 enqueue 1 null ok 1 2",
+        "0 enqueue 2 null ok 3 4",
+        "0 enqueue 3 null ok 5 6",
+        "1 dequeue null 3 ok 7 20",
+        "2 dequeue null 2 ok 8 9",
+        "2 dequeue null 1 ok 10 11",
+    ];
+    let judgement = run_check(&parse_history("queue", "[]", &lines), OrderConstraint::RealTime);
+    let order = "process 1's dequeue (from 7, still open), process 2's dequeue of 2 (8 to 9); after that, the queue holds [3]";
+    assert!(judgement.verdict.evidence().contains(order), "{}", judgement.verdict.evidence());
+}
+
+#[test]
+fn old_timeouts_give_way_to_answers_in_a_wide_drawing() {
+    let mut lines: Vec<String> = (0..24).map(|index| format!("{} dequeue null null unknown {index} null", 10 + index)).collect();
+    lines.extend((1..=26).map(|value| format!("0 enqueue {value} null ok {} {}", 100 + 2 * value, 101 + 2 * value)));
+    lines.push("1 dequeue null 26 ok 300 301".to_string());
+    let lines = Vec::from_iter(lines.iter().map(String::as_str));
+    let judgement = run_check(&parse_history("queue", "[]", &lines), OrderConstraint::RealTime);
+    let (_, drawing) = judgement.verdict.evidence().split_once("alone violate").unwrap();
+    assert!(drawing.contains("enqueue 26"), "{drawing}");
+}
+
+#[test]
 fn compare_and_sets_are_checked() {
     let lines = ["0 cas [null,5] true ok 1 2", "1 cas [4,6] false ok 3 4", "1 read null 5 ok 5 6"];
     check("cas-register", "null", &lines, "ok", "ok");
