@@ -276,11 +276,22 @@ fn a_check_that_newly_fails_is_a_regression() {
     let output = run(&folder, "diff a b --margin 10%");
     assert_eq!(output.status, 1);
     assert_contains(&output.stdout, &["2 regression", "REGRESSION no-lost-update is violated in 1 of 4 runs", "first seed 4"]);
-    assert_eq!(["diff b a", "diff b b"].map(|line| run(&folder, line).status), [0, 0]);
+    assert_eq!(["diff b a", "diff b b"].map(|line| run(&folder, line).status), [3, 0]);
     let checked = run(&folder, &format!("check {scenario} --against a --set variant=wall-clock"));
     assert_eq!((checked.status, checked.stdout.matches("FAIL converges").count()), (1, 1), "{}", checked.stdout);
     let checked = run(&folder, &format!("check {scenario} --against a --set variant=wall-clock --format json"));
     assert_contains(&checked.stdout, &["no check newly fails", "converges in 1 of 4", "; no-lost-update in 1 of 4 runs"]);
+}
+
+#[test]
+fn diff_does_not_pass_if_its_seeds_could_show_no_regression() {
+    let folder = folder("");
+    run(&folder, "run plain.toml --seeds 8 --out a").success();
+    run(&folder, "run plain.toml --seeds 8 --out b --set network.loss=0.5");
+    let output = run(&folder, "diff a b");
+    assert_eq!(output.status, 3);
+    assert_contains(&output.stdout, &["too few seeds"]);
+    assert_eq!(run(&folder, "diff a b --metric messages.dropped").status, 1);
 }
 
 #[test]

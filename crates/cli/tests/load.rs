@@ -282,7 +282,8 @@ fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
         ("plot t.toml --out t.svg", Some("t.svg"), "Latency excludes unanswered operations: 95 % in tail", 1),
     ] {
         let output = folder.run(&common::words(command));
-        assert!(output.status <= 1, "{command}: {}", output.stderr);
+        let statuses = if command.starts_with("diff") { 3..=3 } else { 0..=1 };
+        assert!(statuses.contains(&output.status), "{command}: {}", output.stderr);
         let text = collapse_whitespace(&file.map_or(output.stdout, |file| folder.read(file)));
         let found = text.matches(phrase).count();
         assert!(found >= count && (found == 0) == (count == 0), "{command}: {found} times \"{phrase}\" in {text}");

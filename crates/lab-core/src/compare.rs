@@ -18,7 +18,7 @@ use quorate_scenario::expect::Statistic;
 use quorate_scenario::metrics::{self, Direction, Unit};
 use quorate_scenario::numbers::format_value;
 use quorate_scenario::statistics::paired::Contrast;
-use quorate_scenario::statistics::{Interval, Moments, share_interval};
+use quorate_scenario::statistics::{Interval, Moments, runs_to_bound, share_interval};
 use serde_json::{Value, json};
 
 /// The joint confidence level of all intervals.
@@ -112,6 +112,11 @@ impl ComparisonRules {
         let (unit, direction) = (metrics::unit_of(self.registry.iter(), name), self.direction(name, metrics::direction(name)));
         let metric = Compared { name, unit, direction, is_censored: metrics::is_censored(name), statistic: Statistic::Mean };
         self.compare_values(metric, [before, after], None)
+    }
+
+    /// With fewer pairs, no interval has bounds, however large the change is.
+    pub fn pairs_min(&self) -> u64 {
+        runs_to_bound(0.5, self.level())
     }
 
     /// The level of each interval.

@@ -33,6 +33,8 @@ struct PointComparison {
     settings: String,
     /// Number of seeds that occur in both results.
     pairs: u64,
+    /// If a metric differs, but the pairs are too few to show any change: the least number that could.
+    pairs_min: Option<u64>,
     /// Number of pairs whose two runs have the same digest.
     identical: u64,
     /// The runs whose seed the other result lacks.
@@ -58,7 +60,8 @@ impl PointComparison {
     }
 }
 
-/// Compares two results. The command fails if a check newly fails, or a metric became worse by more than the margin.
+/// Compares two results. The command fails if a check newly fails, or a metric became worse by more than the margin. It is undecided if
+/// the seeds are so few that no metric could have failed it.
 pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Status, CliError> {
     refuse_scenarios(loader, flags)?;
     let [chosen, less, more] = [&flags.metric, &flags.less, &flags.more].map(|lists| items(lists));
@@ -91,7 +94,15 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     let unmatched = Unmatched::of(&before, &after, &points);
     print_as(flags.format, || text(flags, &points, &unmatched), || json(flags, &points, &unmatched))?;
     let regressed = points.iter().flat_map(|point| &point.metrics).any(|metric| metric.finding == Finding::Regression);
-    Ok(if regressed || points.iter().any(|point| !point.new_violations.is_empty()) { Status::Failed } else { Status::Held })
+    if regressed || points.iter().any(|point| !point.new_violations.is_empty()) {
+        return Ok(Status::Failed);
+    }
+    Ok(if seeds_min(&points).is_some() { Status::Undecided } else { Status::Held })
+}
+
+/// The seeds without which some point that differs cannot be judged.
+fn seeds_min(points: &[PointComparison]) -> Option<u64> {
+    points.iter().find_map(|point| point.pairs_min)
 }
 
 /// Leaves out the measures that the releases of the two results define differently. To ask for one is an error.
@@ -196,7 +207,9 @@ fn compare_point(
     if names.iter().any(|name| Unanswered::affects(name)) {
         unanswered = [paired.unanswered(0)?, paired.unanswered(1)?];
     }
+    let differs = metrics.iter().any(|metric| metric.finding != Finding::Identical);
     Ok(PointComparison {
+        pairs_min: Some(rules.pairs_min()).filter(|least| differs && *least > pairs.len() as u64),
         unanswered,
         unequal_rounds,
         new_violations: paired.new_violations().into_iter().map(with_replay).collect(),
@@ -266,6 +279,9 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         LEVEL * 100.0,
         all_metrics().count()
     );
+    if let Some(seeds) = seeds_min(points) {
+        text += &format!("too few seeds: no change can show in under {seeds}; add seeds, or compare less with --metric\n");
+    }
     for point in points {
         let name =
             if point.settings.is_empty() { "pairs of runs".to_string() } else { format!("{}: pairs of runs", point.settings) };
@@ -364,6 +380,7 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         "after": flags.after.to_text(),
         "margin": flags.margin,
         "level": LEVEL,
+        "seeds_min": seeds_min(points),
         "points": points.iter().map(point).collect::<Vec<_>>(),
         "metrics_of_one": unmatched.columns,
         "points_of_one": unmatched.points,
