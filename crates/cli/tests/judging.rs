@@ -75,6 +75,18 @@ fn no_protocol_is_accused_under_a_lasting_cut() {
 }
 
 #[test]
+fn no_broadcast_is_accused_if_half_of_its_processes_have_left_or_joined() {
+    let broadcasts = protocols().iter().filter(|protocol| protocol.family == "order");
+    for protocol in broadcasts.filter(|protocol| protocol.checks.iter().any(|check| check.name == "agreement")) {
+        for fault in ["leave", "join"] {
+            let keys = format!("nodes = 4\nduration = '8s'\nfaults = [{{ at = '2s', {fault} = [2, 3] }}]\n{UPDATES}");
+            let violation = |report: &RunReport<'_>| report.findings().find(|finding| finding.status == Status::Violated);
+            assert_eq!(run(protocol, &keys, violation), Some(None), "{} with\n{keys}", protocol.name);
+        }
+    }
+}
+
+#[test]
 fn no_protocol_is_accused_in_a_run_that_is_shorter_than_its_timers() {
     for duration in ["105ms", "400ms"] {
         check_all_protocols(

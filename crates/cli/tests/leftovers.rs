@@ -55,3 +55,25 @@ fn a_client_learns_of_an_abort_that_its_coordinator_never_heard_of() {
         workload.clients = [{ sends = [{ at = '1s', to = 0, transaction = [{ update = 0 }, { update = 1 }] }] }]";
     assert_eq!(check(keys, "ok")["metrics"]["ops.refused"], 1);
 }
+
+#[test]
+fn a_client_gets_the_values_that_follow_a_peers_word_of_the_commit() {
+    let keys = "duration = '5s'\nnodes = 3
+        protocol.two-phase-commit = { participants = 2, presumption = 'remember', commit-timeout = '100ms' }
+        faults = [{ at = '1008ms', for = '2s', degrade = { from = 2, to = 0, delay = '1s' } }]
+        workload.clients = [{ timeout = '3s', sends = [{ at = '1s', to = 0, transaction = [{ read = 0 }, { update = 1 }] }] }]";
+    assert_eq!(check(keys, "ok")["metrics"]["ops.ok"], 1);
+}
+
+#[test]
+fn a_deposed_leader_redirects_the_client_whose_command_was_lost() {
+    for protocol in ["multi-paxos", "raft"] {
+        let keys =
+            "duration = '10s'\nnodes = 3\nfirst-leader = 0\nfaults = [{ at = '1s', for = '3s', partition = { isolate = 0 } }]
+            workload.clients = [
+                { timeout = '8s', sends = [{ at = '1010ms', to = 0, update = 0 }] },
+                { sends = [{ at = '3s', to = 1, update = 1 }] },
+            ]";
+        assert_eq!(check(&format!("protocol = '{protocol}'\n{keys}"), "ok")["metrics"]["ops.ok"], 2, "{protocol}");
+    }
+}

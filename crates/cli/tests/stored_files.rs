@@ -221,7 +221,9 @@ fn a_certificate_whose_run_a_correction_changes_names_it() {
             let folder = TestFolder::with("run.json", fs::read(certificates.join(&name)).unwrap());
             let output = folder.run(&words("verify run.json --format json"));
             assert_eq!(output.status, 3, "{name}");
-            assert_eq!(names(&output.json()["corrections"], "name") + ".json", name);
+            // The later correction of Multi-Paxos can change that run too.
+            let expected = name.replace("paxos-rivals", "paxos-rivals lost-commands");
+            assert_eq!(names(&output.json()["corrections"], "name") + ".json", expected);
         }
     }
 }

@@ -2,6 +2,7 @@
 //! corrected result from a false one. A new correction gets a row in `CORRECTIONS`, and a case in `crates/cli/tests/stored/`.
 
 use quorate_engine::fault::Fault;
+use quorate_engine::nemesis::Pattern;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{AdminCommand, ClientOperation};
@@ -255,7 +256,7 @@ const CORRECTIONS: &[Correction] = &[
     Correction {
         name: "clients-of-commit",
         text: "a participant refuses its client also if a peer tells it of the abort, and does not retry what it has committed",
-        after: [0, 1, 12],
+        after: [0, 1, 13],
         can_cause: |plan, change| change == Change::Run && plan.protocol.family == "commit",
     },
     Correction {
@@ -269,6 +270,30 @@ const CORRECTIONS: &[Correction] = &[
         text: "a run that has come to rest fails if a node keeps open work for ever",
         after: [0, 1, 12],
         can_cause: |_, change| change == Change::Check("nothing-left-over"),
+    },
+    Correction {
+        name: "lost-commands",
+        text: "a deposed leader of Multi-Paxos redirects the clients whose commands were lost",
+        after: [0, 1, 13],
+        can_cause: |plan, change| change == Change::Run && plan.protocol.name == "multi-paxos",
+    },
+    Correction {
+        name: "first-burst",
+        text: "a link with bursts of loss starts in the bad state as often as it is in that state later",
+        after: [0, 1, 13],
+        can_cause: |plan, change| change == Change::Run && has_bursts(plan),
+    },
+    Correction {
+        name: "lost-processes",
+        text: "a broadcast need not progress once the processes that it needs have left or lost their disks",
+        after: [0, 1, 13],
+        can_cause: |plan, change| {
+            let loses_disk =
+                |fault: &Fault| matches!(fault, Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_) | Fault::Join(_));
+            matches!(change, Change::Check("agreement" | "converges"))
+                && plan.protocol.family == "order"
+                && has_fault(plan, loses_disk)
+        },
     },
 ];
 
@@ -349,6 +374,14 @@ fn has_token(plan: &Plan) -> bool {
 }
 
 /// Random faults, changes of links and faults of single messages count as faults of every kind.
+fn has_bursts(plan: &Plan) -> bool {
+    let mut faults = plan.timeline.iter().map(|scheduled| &scheduled.fault);
+    let mut patterns = plan.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).map(|kind| &kind.pattern);
+    plan.links.links.iter().any(|link| link.bursts.is_some())
+        || faults.any(|fault| matches!(fault, Fault::Degrade(_, links) if links.bursts.is_some()))
+        || patterns.any(|pattern| matches!(pattern, Pattern::Degrade(links) if links.bursts.is_some()))
+}
+
 fn has_fault(plan: &Plan, is_of_kind: fn(&Fault) -> bool) -> bool {
     plan.timeline.iter().any(|scheduled| is_of_kind(&scheduled.fault))
         || plan.nemesis.is_some()

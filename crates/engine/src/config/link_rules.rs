@@ -5,7 +5,7 @@ use crate::base::collections::HashSet;
 use crate::base::id::NodeId;
 use crate::base::latency::{RandomDuration, Sampler};
 use crate::base::link::TransitCorruption;
-use crate::base::random::{Probability, lane};
+use crate::base::random::{Probability, lane, mix};
 use crate::base::time::Nanos;
 use crate::config::fault::{BurstLoss, Corruption, Degradation};
 use crate::config::setup;
@@ -23,6 +23,7 @@ const CORRUPTION_LANE: u32 = 8;
 const UNDETECTED_CORRUPTION_LANE: u32 = 9;
 const FORGED_CONTENT_LANE: u32 = 10;
 const EXTRA_DELAY_LANE: u32 = 11;
+const BURST_START_LANE: u32 = 12;
 
 /// The effects that a link or a degradation may have on a message.
 #[derive(Clone, Debug)]
@@ -53,9 +54,21 @@ impl MessageEffects {
     }
 }
 
-/// Burst loss follows a two-state (good or bad) Markov chain per link. Holds (sender, receiver) of the links in the bad
-/// state. Never iterated, so hash order cannot affect a run.
-pub(crate) type BurstStates = HashSet<(NodeId, NodeId)>;
+/// Burst loss follows a two-state (good or bad) Markov chain per link. A link starts bad with the long-run share of that state,
+/// so the rate of loss does not depend on how many messages each link carries.
+#[derive(Clone, Debug)]
+pub(crate) struct BurstStates {
+    /// Determines the first state of each link, which therefore needs no memory.
+    salt: u64,
+    /// (sender, receiver) of the links that are in the other state now. Never iterated, so hash order cannot affect a run.
+    flipped: HashSet<(NodeId, NodeId)>,
+}
+
+impl BurstStates {
+    pub(crate) fn new(salt: u64) -> BurstStates {
+        BurstStates { salt, flipped: HashSet::default() }
+    }
+}
 
 impl LinkRules {
     pub(crate) fn of_link(link: &setup::Link) -> LinkRules {
@@ -161,15 +174,23 @@ impl BurstLoss {
     /// Returns whether the link loses this message, and advances the link's state for the next message.
     #[inline(never)]
     fn draw_loss(&self, states: &mut BurstStates, link: (NodeId, NodeId), draw: u64) -> bool {
-        let is_bad = states.contains(&link);
+        let is_flipped = states.flipped.contains(&link);
+        let is_bad = self.starts_bad(states.salt, link) != is_flipped;
         let (loss, transition) = if is_bad { (self.loss_bad, self.bad_to_good) } else { (self.loss_good, self.good_to_bad) };
         if transition.happens(lane(draw, BURST_TRANSITION_LANE)) {
-            if is_bad {
-                states.remove(&link)
+            if is_flipped {
+                states.flipped.remove(&link)
             } else {
-                states.insert(link)
+                states.flipped.insert(link)
             };
         }
         loss.happens(lane(draw, BURST_LOSS_LANE))
+    }
+
+    fn starts_bad(&self, salt: u64, (from, to): (NodeId, NodeId)) -> bool {
+        let (begin, end) = (self.good_to_bad.to_f64(), self.bad_to_good.to_f64());
+        let draw = mix(salt, u64::from(from.0) << 32 | u64::from(to.0));
+        // The share is undefined only for a link that never changes its state.
+        Probability::from_f64(begin / (begin + end)).is_ok_and(|bad_share| bad_share.happens(lane(draw, BURST_START_LANE)))
     }
 }

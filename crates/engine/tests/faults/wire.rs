@@ -167,6 +167,21 @@ fn overlapping_degradations_add_up_and_end_independently() {
     }
 }
 
+#[test]
+fn links_that_carry_few_messages_lose_the_long_run_share_to_bursts() {
+    let (loss_good, loss_bad) = (probability(0.0), probability(1.0));
+    let bursts = BurstLoss { good_to_bad: probability(0.01), bad_to_good: probability(0.04), loss_good, loss_bad };
+    let network = Network::mesh(Link { bursts: Some(bursts), ..Link::faultless(constant_ms(1)) });
+    let setup = Setup { network, duration: 300 * MILLISECOND, ..cluster_setup(1_000, Vec::new()) };
+    let options = CounterOptions { group_size: 2, sends_acks: false };
+    let run = simulate::simulate::<super::counter::Counter>(&setup, &options, Vec::new()).unwrap();
+    let total = run.outcome.ledger.between_replicas();
+    assert!((1_000..6_000).contains(&total.sent), "{} messages are not a few for each link", total.sent);
+    let rate = total.dropped[DropCause::Loss as usize] as f64 / total.sent as f64;
+    // Five standard deviations of the share of 1,000 links.
+    assert!((rate - 0.2).abs() < 0.064, "loss rate {rate}");
+}
+
 /// In the Gilbert-Elliott model, the stationary probability of the bad state is `good_to_bad / (good_to_bad + bad_to_good)`, and
 /// a bad period lasts `1 / bad_to_good` messages on average.
 #[test]

@@ -8,6 +8,8 @@ use quorate::prelude::*;
 pub struct ClientTable {
     pending_operations: ChunkMap<OpId, PendingOperation>,
     /// Responses to committed operations, cached for repeated requests.
+    /// A peer's decision lacks the values read, and so does one that has survived a crash. They may follow, or never come.
+    commits_without_reads: ChunkMap<OpId, Transaction>,
     cached_responses: ChunkMap<OpId, Committed>,
     attempt_ids: IdGenerator,
     retry_options: RetryOptions,
@@ -61,9 +63,12 @@ impl ClientTable {
 
     /// Sends the client the combined read results of its committed transaction.
     pub fn reply<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, reads: &Reads) {
-        let Some(pending) = self.pending_operations.remove(&operation) else { return };
-        // A crash may lose the read results although the decision survives. In that case, send no response.
-        let Some(values) = pending.transaction.merge_reads(A::common(ctx.options()).participant_count, reads) else { return };
+        let pending = self.pending_operations.remove(&operation).map(|pending| pending.transaction);
+        let Some(transaction) = self.commits_without_reads.remove(&operation).or(pending) else { return };
+        let Some(values) = transaction.merge_reads(A::common(ctx.options()).participant_count, reads) else {
+            self.commits_without_reads.insert(operation, transaction);
+            return;
+        };
         self.cached_responses.insert(operation, Committed(values.clone()));
         ctx.reply(operation, Committed(values));
     }

@@ -1,6 +1,9 @@
 //! The conditions on a run that several protocols of the family need for progress.
 
+use crate::checks::{AGREEMENT, BroadcastActor};
 use quorate::options::conditions::{Condition, Scope, custom, is};
+use quorate::prelude::{NodeId, Report, RunView};
+use quorate::run::CONVERGES;
 use quorate_engine::NodeSet;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::{Link, Setup};
@@ -24,6 +27,32 @@ pub(crate) fn majority_survives() -> Condition {
     })
 }
 
+/// Excuses the stalls of a protocol that promises progress only if [`all_survive`].
+pub(crate) fn excuse_loss_of_any<A: BroadcastActor>(run: &RunView<'_, A>, report: &mut Report) {
+    if lost_nodes(run).next().is_some() {
+        excuse_stalls(report, "each delivery waits for every process, and one is down at the end or has lost its disk");
+    }
+}
+
+/// The same for [`majority_survives`]. Crashes alone are left to the longer runs, which try whether restarts cure the stall.
+pub(crate) fn excuse_loss_of_majority<A: BroadcastActor>(run: &RunView<'_, A>, report: &mut Report) {
+    let is_for_good = lost_nodes(run).any(|node| report.outcome.faults().has_lost_disk(node));
+    if is_for_good && 2 * lost_nodes(run).count() >= run.replicas.len() {
+        excuse_stalls(report, "each delivery waits for a majority, and no majority is up at the end with its disks");
+    }
+}
+
+fn lost_nodes<A: BroadcastActor>(run: &RunView<'_, A>) -> impl Iterator<Item = NodeId> {
+    let nodes = (0..).map(NodeId).zip(run.replicas.iter());
+    nodes.filter(|(_, process)| process.as_ref().is_none_or(A::has_withdrawn)).map(|(node, _)| node)
+}
+
+fn excuse_stalls(report: &mut Report, reason: &str) {
+    for check in [AGREEMENT, CONVERGES.name] {
+        report.revise(check, |finding| finding.stalled_unless(Some(reason)));
+    }
+}
+
 /// An upper bound on the nodes that lose their disks or stay down.
 pub(crate) fn lost_node_count(scope: &Scope<'_>) -> u64 {
     let setup = scope.job.setup;
@@ -34,7 +63,9 @@ pub(crate) fn lost_node_count(scope: &Scope<'_>) -> u64 {
         let targets = scheduled.target.iter().flat_map(|target| &target.members).map(NodeSet::len).sum::<u64>().cast_signed();
         match &scheduled.fault {
             Fault::Crash(nodes, _) | Fault::Leave(nodes) => (down, targets_down) = (down.union(nodes), targets_down + targets),
-            Fault::Restart(nodes) | Fault::Join(nodes) => (down, targets_down) = (down.without(nodes), targets_down - targets),
+            Fault::Restart(nodes) => (down, targets_down) = (down.without(nodes), targets_down - targets),
+            // A node that joins has a new disk, so it withdraws.
+            Fault::Join(nodes) => damaged = damaged.union(nodes),
             Fault::Wipe(nodes) | Fault::Corrupt(nodes, _) => {
                 (damaged, targets_damaged) = (damaged.union(nodes), targets_damaged + targets);
             }

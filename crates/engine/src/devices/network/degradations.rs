@@ -11,8 +11,9 @@ use crate::config::fault::Degradation;
 use crate::config::link_rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules, MessageEffects};
 
 /// The active degradations, in order of start.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Degradations {
+    seed: u64,
     active: Vec<ActiveDegradation>,
     /// The number of starts so far. Orders the activations, so that [`EndedActivations::Oldest`] can find the oldest.
     start_count: u64,
@@ -53,6 +54,10 @@ pub(crate) struct DegradationStats {
 }
 
 impl Degradations {
+    pub(super) fn new(seed: u64) -> Degradations {
+        Degradations { seed, active: Vec::new(), start_count: 0 }
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty()
     }
@@ -75,7 +80,7 @@ impl Degradations {
         let rules = LinkRules::of_degradation(degradation);
         let stats = DegradationStats { fault_index, messages_lost: 0, messages_changed: 0 };
         let activations = Activations::new(self.start_count);
-        let (degradation, burst_states) = (degradation.clone(), BurstStates::default());
+        let (degradation, burst_states) = (degradation.clone(), BurstStates::new(mix(self.seed, salt)));
         let median_delay = degradation.delay.as_ref().map_or(0, |delay| delay.distribution().median());
         self.active.push(ActiveDegradation { id, degradation, activations, rules, median_delay, salt, burst_states, stats });
     }

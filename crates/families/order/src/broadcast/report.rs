@@ -26,9 +26,10 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         let verdict = checks::check_history(run, &properties, has_correct_origin);
         report.judge(VALIDITY_CHECK, verdict);
     }
-    if options.guarantee == Guarantee::Total && run.live().count() < run.replicas.len() {
-        let reason = Some("each delivery waits for every process, and one is down at the end");
-        [CONVERGES.name, AGREEMENT].into_iter().for_each(|check| report.revise(check, |finding| finding.stalled_unless(reason)));
+    match options.guarantee {
+        Guarantee::Total => crate::promises::excuse_loss_of_any(run, report),
+        Guarantee::Uniform => crate::promises::excuse_loss_of_majority(run, report),
+        _ => {}
     }
     let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;
     let has_injected_faults = report.outcome.faults().last_fault().is_some();

@@ -17,7 +17,7 @@ mod node;
 pub(crate) mod options;
 mod queue;
 
-use crate::checks::{self, AGREEMENT, BroadcastActor, NO_CREATION, NO_DUPLICATION, ORDERED};
+use crate::checks::{self, AGREEMENT, NO_CREATION, NO_DUPLICATION, ORDERED};
 use crate::costs::{self, MessageTimelines};
 use crate::request::ChannelBroadcast;
 use crate::{promises, resending};
@@ -66,10 +66,7 @@ impl Declaration for Isis {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         crate::state::report_deliveries(run, report);
         checks::add_to_report(run, report);
-        if run.replicas.iter().any(|process| process.as_ref().is_none_or(Process::has_withdrawn)) {
-            let reason = Some("each message needs a proposal of every process, and one is down at the end or has lost its disk");
-            LIVENESS.into_iter().for_each(|check| report.revise(check, |finding| finding.stalled_unless(reason)));
-        }
+        promises::excuse_loss_of_any(run, report);
         let timelines = MessageTimelines::collect(run);
         report.add_metrics(costs::measure(run, report, &timelines, &[]));
         report.set_closed_form(costs::closed_form(run, 3.0 * f64::from(run.job.setup.nodes - 1)));

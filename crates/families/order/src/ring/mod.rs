@@ -46,7 +46,7 @@ mod total_order;
 
 use super::checks;
 use super::request::ChannelBroadcast;
-use crate::promises::{self, hop_time, lost_node_count};
+use crate::promises::{self, hop_time};
 use crate::resending;
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use monitor::ASSIGNED_ONCE;
@@ -98,9 +98,8 @@ impl Declaration for TokenRing {
         rules.include::<Options>();
         resending::declare(rules, "ack-timeout");
         rules.tunes("token-timeout", Tuning::Timeout);
-        let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
-        rules
-            .promise(&["agreement", "converges"], loses_none.or(is("regeneration", "quorum").and(promises::majority_survives())));
+        let regenerates = is("regeneration", "quorum").and(promises::majority_survives());
+        rules.promise(&["agreement", "converges"], promises::all_survive().or(regenerates));
         let is_patient =
             custom("token-timeout above two rotations, and tries times ack-timeout above two round trips", |scope| {
                 let rotation = f64::from(scope.job.setup.nodes) * (scope.number("pace") + hop_time(scope));

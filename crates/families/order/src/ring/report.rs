@@ -57,6 +57,7 @@ impl Timeline {
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     crate::state::report_deliveries(run, report);
     checks::add_to_report(run, report);
+    crate::promises::excuse_loss_of_majority(run, report);
     if !run.options.regenerates_token() {
         report.revise(STORED_BY_MAJORITY, |_| Finding::not_judged("a token that is never replaced needs no majority"));
     }

@@ -71,8 +71,7 @@ fn declare_waits(rules: &mut OptionRules) {
 }
 
 fn promise_progress(rules: &mut OptionRules, majority_survives: Condition) {
-    let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
-    rules.promise(&["agreement", "converges"], loses_none.or(is("takeover", "quorum").and(majority_survives)));
+    rules.promise(&["agreement", "converges"], promises::all_survive().or(is("takeover", "quorum").and(majority_survives)));
     let is_patient = custom("patience times heartbeat above a round trip", |scope| {
         scope.number("patience") * scope.number("heartbeat") > 2.0 * hop_time(scope)
     });

@@ -40,6 +40,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report.overrule(CONVERGES, verdict);
     }
     checks::add_to_report(run, report);
+    crate::promises::excuse_loss_of_majority(run, report);
     if !run.options.allows_takeover() {
         report.revise(STORED_BY_MAJORITY, |_| Finding::not_judged("a sequencer that is never replaced needs no majority"));
     }

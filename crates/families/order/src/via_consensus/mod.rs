@@ -79,6 +79,7 @@ impl Declaration for Process {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         crate::state::report_deliveries(run, report);
         checks::add_to_report(run, report);
+        promises::excuse_loss_of_majority(run, report);
         let timelines = MessageTimelines::collect(run);
         report.add_metrics(costs::measure(run, report, &timelines, &ELECTION_KINDS));
         let node_count = run.job.setup.nodes;

@@ -163,7 +163,7 @@ const REORDERING: Codec<Reordering> = record!("{ probability = 0.1, extra = \"20
 });
 
 const BURSTS: Codec<BurstLoss> = record!("{ begin = 0.01, end = 0.2 }", BurstLoss {
-    good_to_bad: required("begin", PROBABILITY, "Probability, per message, that a good link turns bad."),
+    good_to_bad: required("begin", PROBABILITY, "Probability, per message, that a good link turns bad. A link starts bad with probability begin / (begin + end)."),
     bad_to_good: required("end", PROBABILITY, "Probability, per message, that a bad link turns good."),
     loss_good: defaulted!("loss-good", PROBABILITY, 0, "Probability that a good link loses a message."),
     loss_bad: defaulted!("loss-bad", PROBABILITY, 1, "Probability that a bad link loses a message."),

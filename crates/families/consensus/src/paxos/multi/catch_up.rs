@@ -8,7 +8,7 @@ use quorate_engine::NodeId;
 impl MultiPaxos {
     /// Asks `peer` for the chosen values that this server lacks, if a client is waiting for the outcome of a command.
     pub(super) fn request_catch_up(&self, ctx: Ctx<'_, '_>, peer: NodeId) {
-        if !self.operations_awaiting_apply.is_empty() {
+        if !self.abandoned_commands.is_empty() {
             ctx.send(peer, Message::CatchUp(self.commit_index + 1));
         }
     }

@@ -74,6 +74,11 @@ impl Leader {
         self.queued_commands.into_iter().chain(self.reads.into_pending())
     }
 
+    /// The operations whose commands are in flight, in the order of their slots.
+    pub(super) fn proposed_operations(&self) -> impl Iterator<Item = (OpId, Slot)> {
+        self.in_flight_proposals.iter().filter_map(|(slot, (value, _))| Some((value.operation()?, *slot)))
+    }
+
     /// Drops the proposals up to `commit_index`, because those slots are now chosen.
     pub(super) fn drop_chosen(&mut self, commit_index: Slot) {
         self.in_flight_proposals = self.in_flight_proposals.split_off(&(commit_index + 1));

@@ -78,6 +78,7 @@ impl MultiPaxos {
             self.journal.sync_if_idle(ctx);
         }
         ctx.report_digest(self.machine.digest());
+        self.redirect_lost_commands(ctx);
         let snapshot_interval = ctx.options().snapshot_every;
         if snapshot_interval > 0 && self.commit_index - self.snapshot_last_slot() >= snapshot_interval {
             let snapshot = SharedContent::new(Snapshot { last: self.commit_index, machine: self.machine.clone() });
@@ -95,7 +96,9 @@ impl MultiPaxos {
         if let Role::Leader(leader) = &mut self.role {
             leader.pending_operations.remove(&command.operation);
         }
-        if self.operations_awaiting_apply.remove(&command.operation)
+        let was_awaited = self.operations_awaiting_apply.remove(&command.operation);
+        let was_abandoned = self.abandoned_commands.remove(&command.operation).is_some();
+        if (was_awaited || was_abandoned)
             && let Some(answer) = self.machine.cached_response(command.operation)
         {
             ctx.reply(command.operation, answer.clone());
@@ -226,12 +229,12 @@ impl MultiPaxos {
         self.machine.report_superseded_updates(ctx, &old_machine);
         self.machine.report_applied_updates(ctx);
         ctx.report_digest(self.machine.digest());
-        for operation in self.operations_awaiting_apply.clone() {
-            if let Some(answer) = self.machine.cached_response(operation) {
-                self.operations_awaiting_apply.remove(&operation);
-                ctx.reply(operation, answer.clone());
-            }
-        }
+        self.abandoned_commands.retain(|operation, _| {
+            let Some(answer) = self.machine.cached_response(*operation) else { return true };
+            ctx.reply(*operation, answer.clone());
+            false
+        });
+        self.redirect_lost_commands(ctx);
     }
 
     /// Compacts the log by discarding the slots that the snapshot covers, except for the last `tail_length`.

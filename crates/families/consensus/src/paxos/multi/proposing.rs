@@ -27,6 +27,7 @@ impl MultiPaxos {
             leader.reads.push(operation, request);
             return self.answer_reads(ctx);
         }
+        self.abandoned_commands.remove(&operation);
         self.operations_awaiting_apply.insert(operation);
         if leader.pending_operations.insert(operation) {
             let command = Command { operation, request };

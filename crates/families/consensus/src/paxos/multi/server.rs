@@ -2,6 +2,7 @@
 //! dispatches events to `election`, `proposing` and `learning`.
 
 use super::leader::Leader;
+use super::marks;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants, WHOLE_LOG};
 use super::options::{Options, ReadMode};
@@ -61,8 +62,10 @@ pub struct MultiPaxos {
     /// With lease reads, the leader of that contact. `None` if it was before the last start.
     pub(super) lease_holder: Option<NodeId>,
     pub(super) requests_awaiting_leader: Backlog<Request>,
-    /// Operations to answer when their commands are applied.
+    /// Operations that this leader answers when their commands are applied.
     pub(super) operations_awaiting_apply: ChunkSet<OpId>,
+    /// Those whose commands were in flight when this server was deposed, each with the last slot that may still get it.
+    pub(super) abandoned_commands: ChunkMap<OpId, Slot>,
     /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
     has_lost_disk: bool,
 }
@@ -158,6 +161,7 @@ impl Actor for MultiPaxos {
             lease_holder: None,
             requests_awaiting_leader: Backlog::default(),
             operations_awaiting_apply: ChunkSet::new(),
+            abandoned_commands: ChunkMap::new(),
             has_lost_disk: false,
         }
     }
@@ -404,6 +408,9 @@ impl MultiPaxos {
             ctx.cancel_timer(Timer::Heartbeat);
             ctx.cancel_timer(Timer::QuorumCheck);
             self.has_recent_leader_contact = false;
+            // The other awaited operations are still queued, so they wait for the next leader.
+            let awaited = std::mem::take(&mut self.operations_awaiting_apply);
+            self.abandoned_commands.extend(leader.proposed_operations().filter(|(operation, _)| awaited.contains(operation)));
             self.requests_awaiting_leader.extend(leader.into_pending_requests());
             self.restart_election_timer(ctx);
         }
@@ -417,6 +424,21 @@ impl MultiPaxos {
         for (operation, _) in self.requests_awaiting_leader.take() {
             ctx.redirect(operation, leader);
         }
+        self.redirect_lost_commands(ctx);
+    }
+
+    /// Redirects the clients whose commands can no longer be chosen. A later leader proposes an inherited value only in the same
+    /// slot, so a command that is still unanswered is lost once its slot has been applied.
+    pub(super) fn redirect_lost_commands(&mut self, ctx: Ctx<'_, '_>) {
+        let Some(leader) = self.leader else { return };
+        self.abandoned_commands.retain(|operation, slot| {
+            let is_lost = *slot <= self.commit_index;
+            if is_lost {
+                ctx.reached(marks::LOST_COMMAND);
+                ctx.redirect(*operation, leader);
+            }
+            !is_lost
+        });
     }
 
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
@@ -439,12 +461,13 @@ impl MultiPaxos {
         })
     }
 
-    /// A deposed leader keeps the id of a command that was lost, because it answers the client if a retry elsewhere succeeds.
+    /// The slot of an abandoned command may stay open until a later command fills it.
     pub(super) fn leftovers(&self, rest: &Rest<'_, Self>) -> Leftovers {
         let every = rest.run.options.snapshot_every;
         let beyond_snapshot = if every > 0 { self.commit_index - self.snapshot_last_slot() } else { 0 };
         let mut leftovers = vec![
-            ("unanswered requests", self.requests_awaiting_leader.len()),
+            ("unanswered requests", self.requests_awaiting_leader.len() + self.operations_awaiting_apply.len()),
+            ("lost commands", self.abandoned_commands.values().filter(|slot| **slot <= self.commit_index).count()),
             ("slots beyond snapshot-every", beyond_snapshot.saturating_sub(every) as usize),
         ];
         if let Role::Leader(leader) = &self.role {
