@@ -137,6 +137,12 @@ pub enum Record {
     DiskLost,
 }
 
+impl Record {
+    pub(super) fn snapshot_last_slot(&self) -> Option<Slot> {
+        if let Record::Snapshot(snapshot) = self { Some(snapshot.last) } else { None }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     /// Fires when the server has not heard from a leader for a randomized election timeout.

@@ -186,8 +186,16 @@ impl Actor for MultiPaxos {
             return ctx.exclude_from_convergence();
         }
         let mut commit_index = 0;
+        let accepting_promises = ctx.options().mistake != Some(Mistake::AcceptNoPromise);
+        let covered_upto = records.iter().rev().find_map(Record::snapshot_last_slot).unwrap_or(0);
         for record in records {
             match record {
+                // The latest snapshot would remove the proposal again, and leave only its promise.
+                Record::Accepted(slot, proposal) | Record::Chosen(slot, proposal)
+                    if accepting_promises && *slot <= covered_upto =>
+                {
+                    _ = self.acceptor.prepare(proposal.ballot);
+                }
                 Record::Attempted(round) => self.highest_round = self.highest_round.max(*round),
                 Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
                 Record::Accepted(slot, proposal) => {
