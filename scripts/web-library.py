@@ -9,12 +9,15 @@ usage: web-library.py FOLDER
 
 import csv
 import json
+import re
 import sys
 import tomllib
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SCENARIOS = ROOT / "scenarios"
+# The page makes a button of such a command, and shows the real output.
+COMMAND_WITH_OUTPUT = re.compile(r"(```sh\nquorate run [\w/-]+(?: --set \S+)*\n```\n)\n```text\n.*?\n```\n", re.DOTALL)
 
 
 def read_scenarios():
@@ -37,6 +40,10 @@ def read_planted():
         yield {"protocol": row["protocol"], "variant": row["variant"], "fields": {"scenario": row["scenario"], "seed": row["seed"], "set": overrides}}
 
 
+def read_lesson(path: Path) -> dict[str, str]:
+    return {"name": path.stem, "text": COMMAND_WITH_OUTPUT.sub(r"\1", path.read_text(encoding="utf-8"))}
+
+
 def write_json(path: Path, content: object) -> None:
     path.write_text(json.dumps(content, separators=(",", ":")))
 
@@ -48,7 +55,7 @@ def main() -> None:
         "scenarios": [{key: scenario[key] for key in ("name", "protocol", "summary")} for scenario in scenarios],
         "files": {f"data/{path.name}": path.read_text(encoding="utf-8") for path in sorted((SCENARIOS / "data").iterdir())},
         "planted": list(read_planted()),
-        "lessons": [{"name": path.stem, "text": path.read_text(encoding="utf-8")} for path in sorted((ROOT / "docs/course").glob("[0-9]*.md"))],
+        "lessons": [read_lesson(path) for path in sorted((ROOT / "docs/course").glob("[0-9]*.md"))],
     }
     write_json(folder / "library.json", library)
     for protocol in {scenario["protocol"] for scenario in scenarios}:
