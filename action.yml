@@ -99,13 +99,14 @@ runs:
     - name: Build it
       if: inputs.command == '' && inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
       shell: bash
-      # In quorate's folder, so that a rust-toolchain file of the calling repository has no effect.
+      # The default toolchain of the calling job stays as it is, and its rust-toolchain file has no effect here.
       working-directory: ${{ github.action_path }}
       env:
         COMMAND: ${{ steps.source.outputs.command }}
         CARGO_TARGET_DIR: ${{ runner.temp }}/quorate-target
       run: |
-        cargo install --locked --path crates/cli --root "$COMMAND"
+        rustup toolchain install 1.100 --profile minimal --no-self-update
+        cargo +1.100 install --locked --path crates/cli --root "$COMMAND"
 
     # Saved before the check, so that a failing job has the command in its cache too.
     - name: Keep it

@@ -13,6 +13,7 @@ defaults:
 
 jobs:
   list:
+    # Needs no Rust: it only prints the names of the parts.
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
@@ -36,7 +37,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The parts install packages of Debian 12, trace programs, and mount a small disk.
     container:
-      image: rust:1-bookworm
+      image: rust:1.100-bookworm
       options: --init --privileged --shm-size 2g
     timeout-minutes: 360
     env:

@@ -18,7 +18,10 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - run: rustup target add wasm32-unknown-unknown
+      - name: Select Rust
+        run: |
+          rustup toolchain install 1.100 --profile minimal --no-self-update --target wasm32-unknown-unknown
+          rustup default 1.100
       - run: cargo install --locked mdbook --version 0.5.2
       - run: scripts/site
       - uses: actions/upload-pages-artifact@v5

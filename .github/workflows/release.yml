@@ -46,16 +46,19 @@ jobs:
       - name: The tag names the version
         if: github.ref_type == 'tag'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - name: Install Rust, and choose the image's Python
+      - name: Install rustup, and choose the image's Python
         if: matrix.image != ''
         run: |
-          curl --proto '=https' --tlsv1.2 --fail --silent --show-error https://sh.rustup.rs | sh -s -- -y --profile minimal
+          curl --proto '=https' --tlsv1.2 --fail --silent --show-error https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           printf '%s\n' "$HOME/.cargo/bin" /opt/python/cp312-cp312/bin >> "$GITHUB_PATH"
       - uses: actions/setup-python@v6
         if: matrix.image == ''
         with:
           python-version: "3.12"
-      - run: rustup component add llvm-tools
+      - name: Select Rust
+        run: |
+          rustup toolchain install 1.100 --profile minimal --no-self-update --component llvm-tools
+          rustup default 1.100
       - run: python -m pip install 'maturin>=1.9,<2'
       - run: scripts/release --wheel --out target/files "$TARGET"
       - uses: actions/upload-artifact@v6
@@ -65,6 +68,7 @@ jobs:
           if-no-files-found: error
 
   try:
+    # Needs no Rust: it runs the files that `build` made.
     needs: build
     strategy:
       fail-fast: false

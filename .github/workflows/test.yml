@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's Chromium. Its lints deny warnings, so the version of Rust is fixed.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests trace programs and turn off their address randomisation.
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined --shm-size 2g
     timeout-minutes: 120
@@ -60,6 +60,10 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+      - name: Select Rust
+        run: |
+          rustup toolchain install 1.100 --profile minimal --no-self-update
+          rustup default 1.100
       - id: first
         run: cargo run -- run scenarios/course/booking.toml
       - run: cargo test --workspace

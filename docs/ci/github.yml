@@ -15,6 +15,10 @@ jobs:
     timeout-minutes: 120    # without a cache, the command builds once, and a crate of your own twice
     steps:
       - uses: actions/checkout@v6
+      - name: Select Rust    # only a crate of your own needs this step
+        run: |
+          rustup toolchain install 1.100 --profile minimal --no-self-update
+          rustup default 1.100
       # Replace REF by a commit, so that results change only when you update it.
       - uses: OWNER/quorate@REF
         with:

@@ -5,7 +5,7 @@ variables:
   QUORATE_REVISION: REF
 
 convergence:
-  image: rust:1
+  image: rust:1.100
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
