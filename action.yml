@@ -91,7 +91,7 @@ runs:
     - name: Look for it in the cache
       id: cache
       if: inputs.command == '' && inputs.version == ''
-      uses: actions/cache/restore@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.source.outputs.command }}
         key: quorate-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.key }}
@@ -111,7 +111,7 @@ runs:
     # Saved before the check, so that a failing job has the command in its cache too.
     - name: Keep it
       if: inputs.command == '' && inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ${{ steps.source.outputs.command }}
         key: quorate-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.key }}
@@ -149,7 +149,7 @@ runs:
     - name: Look for the build of a crate in the cache
       id: crate
       if: inputs.build != '' && hashFiles('Cargo.toml') != ''
-      uses: actions/cache/restore@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: target
         key: quorate-crate-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('Cargo.toml', 'Cargo.lock') }}
@@ -211,14 +211,14 @@ runs:
     # Also after a failed check, but not after a failed build.
     - name: Keep the build of a crate
       if: ${{ !cancelled() && steps.crate.outcome == 'success' && steps.crate.outputs.cache-hit != 'true' && contains(fromJSON('["0", "1", "3"]'), steps.check.outputs.status) }}
-      uses: actions/cache/save@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: target
         key: ${{ steps.crate.outputs.cache-primary-key }}
 
     - name: Keep the report
       if: ${{ !cancelled() && inputs.report != '' && steps.check.outputs.status == '1' }}
-      uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+      uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
       with:
         name: ${{ inputs.artifact }}
         path: ${{ inputs.report }}

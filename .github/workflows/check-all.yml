@@ -19,7 +19,7 @@ jobs:
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -44,7 +44,7 @@ jobs:
       PART: ${{ matrix.part }}
     steps:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # Some parts compare with the last release.
           fetch-depth: 0
@@ -57,7 +57,7 @@ jobs:
             https://github.com/mamba-org/micromamba-releases/releases/latest/download/micromamba-linux-64
           chmod +x /usr/local/bin/micromamba
       - run: scripts/check-all --install "$PART"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: log-${{ matrix.part }}

@@ -15,14 +15,14 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Select Rust
         run: |
           rustup toolchain install 1.100 --profile minimal --no-self-update --target wasm32-unknown-unknown
           rustup default 1.100
-      - run: cargo install --locked mdbook --version 0.5.2
+      - run: cargo install --locked mdbook --version 0.5.4
       - run: scripts/site
       - uses: actions/upload-pages-artifact@v5
         with:

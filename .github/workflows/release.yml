@@ -40,7 +40,7 @@ jobs:
           git config --global core.autocrlf false
           git config --global core.symlinks true
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: The tag names the version
@@ -51,7 +51,7 @@ jobs:
         run: |
           curl --proto '=https' --tlsv1.2 --fail --silent --show-error https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           printf '%s\n' "$HOME/.cargo/bin" /opt/python/cp312-cp312/bin >> "$GITHUB_PATH"
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         if: matrix.image == ''
         with:
           python-version: "3.12"
@@ -61,7 +61,7 @@ jobs:
           rustup default 1.100
       - run: python -m pip install 'maturin>=1.9,<2'
       - run: scripts/release --wheel --out target/files "$TARGET"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: release-${{ matrix.target }}
           path: target/files
@@ -82,13 +82,13 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.10"
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release-${{ matrix.target }}
           path: target/files
@@ -102,7 +102,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: release-*
           path: files

@@ -28,12 +28,12 @@ jobs:
     timeout-minutes: 120
     steps:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # One step compares with the last release.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Install Python, clippy and rustfmt
@@ -54,10 +54,10 @@ jobs:
       - name: Check links out as plain files, as Git for Windows does by default
         if: runner.os == 'Windows'
         run: git config --global core.symlinks false
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.12"
       - name: Select Rust

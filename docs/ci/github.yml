@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120    # without a cache, the command builds once, and a crate of your own twice
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - name: Select Rust    # only a crate of your own needs this step
         run: |
           rustup toolchain install 1.100 --profile minimal --no-self-update
