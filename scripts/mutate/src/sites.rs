@@ -152,9 +152,8 @@ impl Finder<'_> {
             }
             Expr::Match(choice) => {
                 for arm in &choice.arms {
-                    let is_planted =
-                        self.is_planted(&arm.pat) || arm.guard.as_ref().is_some_and(|(_, guard)| self.is_planted(guard));
-                    if !is_planted {
+                    // The pattern includes its guard.
+                    if !self.is_planted(&arm.pat) {
                         self.statement(&arm.body, &arm.body);
                     }
                 }
@@ -314,14 +313,15 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_arm(&mut self, arm: &'ast syn::Arm) {
-        if self.is_planted(&arm.pat) {
-            return;
-        }
-        if let Some((_, guard)) = &arm.guard {
-            if self.takes_planted(guard) {
+        if let Pat::Guard(guarded) = &arm.pat {
+            if self.is_planted(&guarded.pat) || self.takes_planted(&guarded.guard) {
                 return;
             }
-            self.condition(guard);
+            self.condition(&guarded.guard);
+            // `visit_pat` skips the whole pattern, and with it the guard.
+            self.visit_expr(&guarded.guard);
+        } else if self.is_planted(&arm.pat) {
+            return;
         }
         visit::visit_arm(self, arm);
     }
