@@ -20,7 +20,7 @@ impl Peer {
     fn handle(&mut self, io: &mut Io<'_, '_, Self>, event: InEvent<u32>) {
         for event in self.gossip.handle(event, (self.origin + io.now()).into(), None) {
             match event {
-                OutEvent::SendMessage(to, message) => io.send_reliably(NodeId(to), &postcard::to_stdvec(&message).unwrap()),
+                OutEvent::SendMessage(to, message) => io.send_reliably(NodeId(to), &postcard::to_vec(&message).unwrap()),
                 OutEvent::ScheduleTimer(delay, timer) => io.set_timer(timer, delay),
                 OutEvent::EmitEvent(_, Event::Received(message)) => {
                     self.received.insert(u64::from_le_bytes(message.content[..].try_into().unwrap()));

@@ -24,7 +24,7 @@ impl Library for Replica {
         } else {
             self.0.update(key, read.derive_add_ctx(own.0), |register, context| register.write(value, context))
         };
-        let bytes = postcard::to_stdvec(&operation).unwrap();
+        let bytes = postcard::to_vec(&operation).unwrap();
         (0..io.nodes()).map(NodeId).filter(|node| *node != own).for_each(|node| io.send_reliably(node, &bytes));
         self.0.apply(operation);
         true
