@@ -117,6 +117,7 @@ fn cargo_manifest(name: &str, Dependency { source, warning }: &Dependency) -> St
 name = \"{name}\"
 version = \"0.1.0\"
 edition = \"2024\"
+rust-version = \"1.100\"
 
 # Optional features, which compile slowly: add features = [\"parquet\"] for `sweep` and `merge`, or \"protocols\" for the
 # built-in protocols, scenarios and tables.

@@ -14,14 +14,15 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
     check_name(name, "project")?;
     let file = |path: &'static str, text: &str| (path, text.to_string());
     let manifest = format!(
-        "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[dependencies]\nserde_json = \"1\"\n\n[workspace]\n"
+        "[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\nrust-version = \"1.100\"\n\n\
+         [dependencies]\nserde_json = \"1\"\n\n[workspace]\n"
     );
     let (mut files, command, build) = match language {
         Language::Python => (vec![file("node.py", PYTHON_NODE)], r#""python3", "node.py""#.into(), ""),
         Language::Javascript => (
             vec![
                 file("node.js", include_str!("../../../template/programs/node.js")),
-                file("package.json", "{ \"private\": true }\n"),
+                file("package.json", "{ \"private\": true, \"engines\": { \"node\": \">=26\" } }\n"),
             ],
             r#""node", "node.js""#.into(),
             "",
