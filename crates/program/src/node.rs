@@ -213,6 +213,7 @@ impl Actor for Node {
     type Monitor = ConductMonitor;
 
     const STOPS_AT_VIOLATION: bool = true;
+    const IS_TRACEABLE: bool = true;
 
     /// The engine also calls this at a crash, which thus kills the process.
     fn new(node: NodeId, _: u32, shared: &Rc<Shared>) -> Node {

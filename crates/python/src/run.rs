@@ -333,12 +333,15 @@ pub(crate) fn attempt<T>(
                        those in a message or record";
         return Err(JobError::Options(OptionError { field: VALUE_SIZE, message: message.to_string() }));
     }
-    let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job, |job| Shared::new(class, job))?;
-    run.settings.is_quiescent = class.protocol.is_quiescent;
-    run.settings.storm_queue_max = Some(STORM_QUEUE_MAX);
-    run.settings.timer_storm_limits = Some(TimerStormLimits::HOSTED);
+    let mut prepared = Prepared::with_options::<Python>(job, |job| Shared::new(class, job))?;
+    let settings = &mut prepared.run.settings;
+    settings.is_quiescent = class.protocol.is_quiescent;
+    settings.storm_queue_max = Some(STORM_QUEUE_MAX);
+    settings.timer_storm_limits = Some(TimerStormLimits::HOSTED);
+    let session = prepared.options::<Node>().clone();
     configure(&session);
-    driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
+    let (engine, setup) = prepared.into_erased();
+    driver(engine, &Job { setup: &setup, ..*job }, &session)
 }
 
 /// Hands a job to a driver, and does so again in another mode if the class turns out to need that.

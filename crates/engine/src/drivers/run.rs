@@ -22,6 +22,15 @@ pub struct Run<A: Actor> {
     pub monitor: A::Monitor,
 }
 
+/// The fields of a [`Run`] that have the protocol's types.
+pub struct RunState<A: Actor> {
+    pub replicas: Vec<Option<A>>,
+    pub answers: Vec<(A::Request, Option<A::Response>)>,
+    pub facts: Vec<(Time, NodeId, A::Fact)>,
+    pub depths: Vec<u16>,
+    pub monitor: A::Monitor,
+}
+
 /// An operation as its client observed it; the input of history checkers.
 pub struct HistoryEntry<'a, A: Actor> {
     pub operation: OpId,
@@ -37,6 +46,16 @@ pub struct HistoryEntry<'a, A: Actor> {
 }
 
 impl<A: Actor> Run<A> {
+    pub(crate) fn join(outcome: Outcome, state: RunState<A>) -> Run<A> {
+        let RunState { replicas, answers, facts, depths, monitor } = state;
+        Run { outcome, replicas, answers, facts, depths, monitor }
+    }
+
+    pub fn split(self) -> (Outcome, RunState<A>) {
+        let Run { outcome, replicas, answers, facts, depths, monitor } = self;
+        (outcome, RunState { replicas, answers, facts, depths, monitor })
+    }
+
     /// The operations that were sent, ordered by [`OpId`].
     pub fn history(&self) -> impl Iterator<Item = HistoryEntry<'_, A>> {
         history::<A>(&self.outcome.operations, &self.answers)

@@ -1,7 +1,7 @@
 //! The discrete-event simulator: handles events in time order. The order is total, so a seed has exactly one result.
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
-pub use super::run::{HistoryEntry, Run, history};
+pub use super::run::{HistoryEntry, Run, RunState, history};
 use crate::base::chain::Chain;
 use crate::base::id::{NodeId, OpId};
 use crate::base::message::Message;
@@ -35,21 +35,6 @@ pub fn simulate<A: Actor>(
     workload: impl Into<Workload<A::Request>>,
 ) -> Result<Run<A>, RunError> {
     Simulation::<A, Ledger>::new(setup, options, workload).complete()
-}
-
-/// Like [`simulate`], but also records a trace of the selected events. Tracing changes neither the result nor the digest.
-/// `describe_operations` formats the request and the response of each operation.
-///
-/// # Errors
-/// See [`simulate`].
-pub fn trace<A: Actor>(
-    setup: &Setup,
-    options: &A::Options,
-    workload: impl Into<Workload<A::Request>>,
-    selection: TraceSelection,
-    describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,
-) -> Result<(Run<A>, Trace), RunError> {
-    Simulation::start(setup.clone(), options, workload.into(), Some(selection)).complete_trace(describe_operations)
 }
 
 /// A run in progress.
@@ -87,6 +72,9 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     }
 
     /// Starts a run. With a `selection`, it records those events for [`Simulation::complete_trace`].
+    ///
+    /// # Panics
+    /// If there is a `selection`, but the actor is not [traceable](Actor::IS_TRACEABLE).
     pub fn start(run: Setup, options: &A::Options, workload: Workload<A::Request>, selection: Option<TraceSelection>) -> Self {
         let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
@@ -440,7 +428,8 @@ impl<A: Actor> Simulation<A, Ledger> {
         Ok(self.finish())
     }
 
-    /// Runs to the end, as [`trace`] does.
+    /// Runs to the end, and returns the trace too. Tracing changes neither the result nor the digest. `describe_operations` formats
+    /// the request and the response of each operation.
     pub fn complete_trace(
         mut self,
         describe_operations: impl FnOnce(&[(A::Request, Option<A::Response>)]) -> Vec<OperationTexts>,

@@ -245,6 +245,10 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// Only the type-erased engine judges costs, so that they do not slow down the engine of a single protocol.
     const MAY_AUDIT_COSTS: bool = false;
 
+    /// Whether the engine that is compiled for this actor can record a trace. [`crate::erased::trace`] records one of any actor, so
+    /// the engine of a single protocol does without that code.
+    const IS_TRACEABLE: bool = false;
+
     /// The model that judges the checks of cost, if there is one.
     fn new_cost_model(_options: &Self::Options) -> Option<Box<dyn CostModel<Self>>> {
         Self::COST_CHECKS.new_model.map(|new| new())

@@ -53,14 +53,29 @@ impl<A: Actor> Rules<A> {
 }
 
 /// All checks of a protocol's messages and replies.
-pub fn action_checks<A: Actor>() -> impl Iterator<Item = &'static ActionCheck<A>> {
+pub(crate) fn action_checks<A: Actor>() -> impl Iterator<Item = &'static ActionCheck<A>> {
     A::RULES.actions.iter().chain(A::ACTION_CHECKS)
 }
 
-/// All checks that a protocol's monitor judges.
+/// The names of those [`action_checks`] that are invariants, or of the others.
+pub fn action_check_names<A: Actor>(of_invariants: bool) -> Vec<&'static str> {
+    // A loop compiles faster than iterators, and this is compiled for each protocol.
+    let mut names = Vec::new();
+    for check in action_checks::<A>() {
+        if check.is_invariant() == of_invariants {
+            names.push(check.name());
+        }
+    }
+    names
+}
+
+/// All checks that a protocol's monitor judges. A monitor that several protocols share may list the same checks as the rules.
 pub fn monitored_checks<A: Actor>() -> Vec<&'static str> {
-    let mut checks = A::RULES.monitored.to_vec();
-    // A monitor that several protocols share may list the same checks.
-    checks.extend(A::Monitor::PROPERTIES.iter().filter(|check| !A::RULES.monitored.contains(check)));
-    checks
+    union(A::RULES.monitored, A::Monitor::PROPERTIES)
+}
+
+fn union(first: &[&'static str], second: &[&'static str]) -> Vec<&'static str> {
+    let mut names = first.to_vec();
+    names.extend(second.iter().filter(|name| !first.contains(name)));
+    names
 }

@@ -14,13 +14,13 @@ fn twins_from(at_ms: u64, nodes: NodeSet) -> ScheduledFault {
     fault_at(at_ms, Fault::Byzantine(nodes, Behaviour::Twins(PERIOD_MS * MILLISECOND)))
 }
 
-/// Traces a run, and checks that a replay, the untraced run and the shared engine agree with it.
+/// Traces a run, and checks that a replay and the untraced run agree with it.
 fn trace_checked(faults: Vec<ScheduledFault>) -> Trace {
     let (setup, digest) = (cluster_setup(4, faults.clone()), run_with_faults(faults).1.outcome.digest);
+    let no_requests = Vec::new().into();
     let (run, trace) =
-        simulate::trace::<Counter>(&setup, &DEFAULT_OPTIONS, Vec::new(), TraceSelection::default(), |_| Vec::new()).unwrap();
-    let shared = erased::simulate::<Counter>(&setup, &DEFAULT_OPTIONS, Vec::new().into()).unwrap();
-    assert_eq!([run.outcome.digest, shared.outcome.digest], [digest; 2]);
+        erased::trace::<Counter>(&setup, &DEFAULT_OPTIONS, no_requests, TraceSelection::default(), &|_| Vec::new()).unwrap();
+    assert_eq!(run.outcome.digest, digest);
     trace
 }
 

@@ -3,8 +3,8 @@
 use crate::base::constants::{ConstList, const_str_eq};
 use crate::declare::observed::MetricList;
 use crate::declare::registry::Protocol;
-use crate::declare::run;
 use crate::declare::run::{CONVERGES, DIGESTS_MATCH_STATES};
+use crate::declare::{configured, run};
 use crate::jobs::check_info::CheckInfo;
 use crate::jobs::job::{ClientOperation, Job, Report};
 use crate::jobs::laws::Laws;
@@ -196,7 +196,7 @@ impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
     /// runs.
     pub const fn of<D: Declaration>() -> Protocol {
-        Protocol { run: &run::run::<D>, trace: &run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
+        Protocol { run: &run::run::<D>, ..Protocol::on_shared_engine::<D>() }
     }
 
     /// Like [`Protocol::of`], but the protocol runs on the shared, type-erased engine ([`quorate_engine::erased`]). The results
@@ -214,7 +214,7 @@ impl Protocol {
             cost_checks: CheckList::<D>::COSTS,
             order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::jobs::delivery_order::CHECKS } else { &[] },
             read_checks: CheckList::<D>::READS,
-            cases: run::cases::<D>,
+            cases: configured::cases::<D>,
             timed_checks: CheckList::<D>::TIMED,
             kinds: <<D::Actor as Actor>::Message as Message>::KINDS,
             records: run::has_disk::<D>(),
@@ -236,7 +236,7 @@ impl Protocol {
             run: &run::run_erased::<D>,
             explore: &run::explore::<D>,
             replay: &run::replay::<D>,
-            trace: &run::trace_erased::<D>,
+            trace: &run::trace::<D>,
             laws: D::LAWS,
             ..Protocol::EMPTY
         }
@@ -258,7 +258,7 @@ impl<D: Declaration> CheckList<D> {
     const ACTION_COUNT: usize = D::Actor::RULES.actions.len() + D::Actor::ACTION_CHECKS.len();
     pub(crate) const ALL: &'static [CheckInfo] = Self::JOINED.as_slice();
     pub(crate) const OWN: &'static [CheckInfo] = Self::ALL.split_at(Self::CONVERGENCE.len()).1.split_at(Self::OWN_COUNT).0;
-    const ACTIONS: &'static [CheckInfo] =
+    pub(crate) const ACTIONS: &'static [CheckInfo] =
         Self::ALL.split_at(Self::CONVERGENCE.len() + Self::OWN_COUNT).1.split_at(Self::ACTION_COUNT).0;
     const TIMED: &'static [&'static str] =
         if D::Actor::RULES.timed.is_empty() { D::TIMED_CHECKS } else { Self::JOINED_TIMED.as_slice() };

@@ -1,37 +1,27 @@
 //! Validates a scenario's `[initial]`, and sets aside the checks that need the missing past.
 
-use crate::declare::declaration::{Declaration, OptionsOf};
+use crate::declare::configured::{Configured, Declared};
 use crate::declare::run::{CONVERGES, DIGESTS_MATCH_STATES};
 use crate::jobs::job::{Job, JobError, Report};
 use crate::jobs::options::OptionError;
 use crate::judging::judge::Finding;
-use quorate_engine::Actor;
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::rules::{action_checks, monitored_checks};
 use quorate_engine::setup::Setup;
 use quorate_engine::state::{Datum, State};
 
 pub const NEEDS_PAST: &str = "it needs the past, which [initial] leaves out";
 
-pub(crate) fn prepare<D: Declaration>(run: &mut Setup, options: &OptionsOf<D>) -> Result<(), JobError> {
-    let Some(initial) = &run.settings.initial else { return Ok(()) };
-    if let Err(error) = D::Actor::initial_disks(options, &initial.states(run.nodes)) {
+pub(super) fn prepare(run: &mut Setup, declared: &Declared, protocol: &dyn Configured) -> Result<(), JobError> {
+    let Some(initial) = &mut run.settings.initial else { return Ok(()) };
+    if let Err(error) = protocol.check_initial(&initial.states(run.nodes)) {
         return Err(JobError::Options(OptionError { field: "initial", message: error.to_string() }));
     }
-    let mut monitored = monitored_checks::<D::Actor>();
-    for check in action_checks::<D::Actor>() {
-        monitored.push(check.name());
-    }
-    ignore_violations(run, monitored, D::needs_past);
-    Ok(())
-}
-
-fn ignore_violations(run: &mut Setup, mut monitored: Vec<&'static str>, needs_past: fn(&str) -> bool) {
+    let mut monitored = (declared.monitored_checks)();
+    monitored.extend(declared.action_checks.iter().map(|check| check.name));
     monitored.extend(run.settings.expected_costs.iter().chain(&[UNIQUE_UPDATES]));
-    monitored.retain(|check| needs_past(check));
-    if let Some(initial) = &mut run.settings.initial {
-        initial.unjudged_checks = monitored;
-    }
+    monitored.retain(|check| (declared.needs_past)(check));
+    initial.unjudged_checks = monitored;
+    Ok(())
 }
 
 pub(crate) fn set_aside_checks(job: &Job<'_>, report: &mut Report, needs_past: fn(&str) -> bool) {

@@ -164,7 +164,7 @@ impl Sink for DynSink<'_> {
 
 /// A record, a request or a response.
 #[derive(Clone)]
-pub(crate) struct ErasedValue(Stored<dyn WireValue>);
+pub struct ErasedValue(Stored<dyn WireValue>);
 
 impl ErasedValue {
     pub(crate) fn new<T: WireValue>(value: T) -> ErasedValue {

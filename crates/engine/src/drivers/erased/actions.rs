@@ -7,18 +7,20 @@ use crate::base::fact::Leadership;
 use crate::base::id::NodeId;
 use crate::base::time::Time;
 use crate::base::timers::Timer;
-use crate::protocol::actions::{Audit, Checker, Checkers, CostEvent, CostModel, Input, Invariant, Reply, Step};
+use crate::protocol::actions::{Audit, Checker, Checkers, Constructor, CostEvent, CostModel, Input, Invariant, Reply, Step};
 use crate::protocol::actor::Actor;
+use crate::protocol::rules::action_checks;
 use std::hash::Hasher;
 
 pub(super) fn erased_checkers<A: Actor>() -> Checkers<ErasedActor> {
-    let Checkers { shared, invariants } = Checkers::<A>::declared();
-    let erase_checker = |(name, checker)| (name, Box::new(TypedChecker::<A>(checker)) as Box<dyn Checker<ErasedActor>>);
-    let erase_invariant = |(name, invariant)| (name, Box::new(TypedInvariant::<A>(invariant)) as Box<dyn Invariant<ErasedActor>>);
-    Checkers {
-        shared: shared.into_iter().map(erase_checker).collect(),
-        invariants: invariants.into_iter().map(erase_invariant).collect(),
+    let mut checkers = Checkers { shared: Vec::new(), invariants: Vec::new() };
+    for check in action_checks::<A>() {
+        match check.constructor {
+            Constructor::Checker(new) => checkers.shared.push((check.name(), Box::new(TypedChecker(new())))),
+            Constructor::Invariant(new) => checkers.invariants.push((check.name(), Box::new(TypedInvariant(new())))),
+        }
     }
+    checkers
 }
 
 fn typed_reply<'a, A: Actor>(reply: &Reply<'a, ErasedActor>) -> Reply<'a, A> {

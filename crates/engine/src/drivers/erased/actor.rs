@@ -140,6 +140,7 @@ impl Actor for ErasedActor {
 
     const MAY_AUDIT_COSTS: bool = true;
     const MAY_WATCH_ACTIONS: bool = true;
+    const IS_TRACEABLE: bool = true;
 
     fn new(node: NodeId, nodes: u32, protocol: &ErasedProtocol) -> ErasedActor {
         protocol.functions.new_actor(node, nodes)

@@ -9,24 +9,23 @@ mod actions;
 mod actor;
 mod monitor;
 mod protocol;
+mod values;
 
-use crate::base::erased_values::{ErasedValue, WireValue};
-use crate::config::setup::{PlannedOperation, Setup, Workload};
+pub use crate::base::erased_values::ErasedValue;
+use crate::config::setup::{Setup, Workload};
 use crate::drivers::replay;
 use crate::drivers::replay::Recording;
 use crate::drivers::simulate::{Run, Simulation};
 use crate::drivers::stepper::Stepper;
 use crate::measure::ledger::Ledger;
-use crate::measure::outcome::RunError;
+use crate::measure::outcome::{Outcome, RunError};
 use crate::protocol::actor::Actor;
 use crate::record::trace::{OperationTexts, Trace, TraceSelection};
 pub(crate) use actor::ErasedActor;
 pub(crate) use monitor::ErasedMonitor;
-pub(crate) use protocol::ErasedProtocol;
-use std::rc::Rc;
-
-/// An operation's request, and its response if the client got one.
-type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
+pub use protocol::ErasedProtocol;
+use values::Exchange;
+pub use values::{ErasedAnswers, ErasedState};
 
 type Describe<'a, A> = &'a dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>;
 
@@ -38,7 +37,8 @@ pub fn simulate<A: Actor>(setup: &Setup, options: &A::Options, workload: Workloa
     ErasedJob::new::<A>(setup.clone(), options, workload).simulate()
 }
 
-/// Like [`crate::simulate::trace`].
+/// Like [`simulate()`], but also records a trace of the selected events. Tracing changes neither the result nor the digest.
+/// `describe_operations` formats the request and the response of each operation.
 ///
 /// # Errors
 /// See [`simulate()`].
@@ -66,24 +66,26 @@ pub fn replay<A: Actor>(
 
 /// A driver's type-erased arguments. The methods that call drivers are neither generic nor inlined, so they compile only once.
 pub struct ErasedJob {
-    pub(crate) run: Setup,
-    pub(crate) protocol: ErasedProtocol,
-    pub(crate) workload: Workload<ErasedValue>,
+    pub run: Setup,
+    pub protocol: ErasedProtocol,
+    /// The requests must be those of `protocol`.
+    pub workload: Workload<ErasedValue>,
 }
 
 /// `A` must be the same in all calls for one job.
 impl ErasedJob {
     pub fn new<A: Actor>(run: Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob {
-        ErasedJob { run, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
+        ErasedJob { run, protocol: ErasedProtocol::new::<A>(options.clone()), workload: Workload::erase::<A>(workload) }
     }
 
     pub fn simulate<A: Actor>(self) -> Result<Run<A>, RunError> {
-        self.simulate_erased().map(restore_run)
+        let (outcome, state) = self.simulate_erased()?;
+        Ok(Run::join(outcome, state.restore()))
     }
 
     pub fn trace<A: Actor>(self, selection: TraceSelection, describe: Describe<'_, A>) -> Result<(Run<A>, Trace), RunError> {
-        let (run, trace) = self.trace_erased(selection, &|exchanges| describe(&restore_exchanges::<A>(exchanges.to_vec())))?;
-        Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
+        let (outcome, state, trace) = self.trace_erased(selection, &|answers| describe(&answers.restore()))?;
+        Ok((Run::join(outcome, state.restore()), trace))
     }
 
     #[inline(never)]
@@ -92,51 +94,26 @@ impl ErasedJob {
     }
 
     #[inline(never)]
-    fn simulate_erased(self) -> Result<Run<ErasedActor>, RunError> {
-        Simulation::start(self.run, &self.protocol, self.workload, None).complete()
+    pub fn simulate_erased(self) -> Result<(Outcome, ErasedState), RunError> {
+        let (outcome, state) = Simulation::start(self.run, &self.protocol, self.workload, None).complete()?.split();
+        Ok((outcome, ErasedState(state)))
     }
 
     #[inline(never)]
-    fn trace_erased(
+    pub fn trace_erased(
         self,
         selection: TraceSelection,
-        describe: Describe<'_, ErasedActor>,
-    ) -> Result<(Run<ErasedActor>, Trace), RunError> {
-        Simulation::start(self.run, &self.protocol, self.workload, Some(selection)).complete_trace(describe)
+        describe: &dyn Fn(ErasedAnswers) -> Vec<OperationTexts>,
+    ) -> Result<(Outcome, ErasedState, Trace), RunError> {
+        let simulation = Simulation::start(self.run, &self.protocol, self.workload, Some(selection));
+        let (run, mut trace) = simulation.complete_trace(|answers| describe(ErasedAnswers(answers.to_vec())))?;
+        (self.protocol.name_timers)(&mut trace);
+        let (outcome, state) = run.split();
+        Ok((outcome, ErasedState(state), trace))
     }
 
     #[inline(never)]
     pub fn replay(self) -> Result<(Recording, Option<String>), RunError> {
         replay::replay_run::<ErasedActor>(self.run, &self.protocol, self.workload)
     }
-}
-
-fn erase_workload<R: WireValue>(workload: Workload<R>) -> Workload<ErasedValue> {
-    let Workload { planned, make: make_request } = workload;
-    let erase = |PlannedOperation { at, client, to, request, timeout }| PlannedOperation {
-        at,
-        client,
-        to,
-        request: ErasedValue::new::<R>(request),
-        timeout,
-    };
-    Workload {
-        planned: planned.into_iter().map(erase).collect(),
-        make: Rc::new(move |number, operation| ErasedValue::new(make_request(number, operation))),
-    }
-}
-
-fn restore_run<A: Actor>(run: Run<ErasedActor>) -> Run<A> {
-    Run {
-        outcome: run.outcome,
-        replicas: run.replicas.into_iter().map(|replica| replica.map(ErasedActor::into_inner)).collect(),
-        answers: restore_exchanges::<A>(run.answers),
-        facts: run.facts.into_iter().map(|(at, node, fact)| (at, node, fact.into_inner())).collect(),
-        depths: run.depths,
-        monitor: run.monitor.into_inner::<A>(),
-    }
-}
-
-fn restore_exchanges<A: Actor>(exchanges: Vec<Exchange<ErasedActor>>) -> Vec<Exchange<A>> {
-    exchanges.into_iter().map(|(request, response)| (request.into_inner(), response.map(ErasedValue::into_inner))).collect()
 }

@@ -14,14 +14,15 @@ use crate::devices::disk::Retention;
 use crate::protocol::actions::{Checkers, CostModel};
 use crate::protocol::actor::{Actor, ClientStep, UpdateGuarantee};
 use crate::protocol::context::Effect;
-use crate::protocol::rules::action_checks;
+use crate::protocol::rules::action_check_names;
+use crate::record::trace::Trace;
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// The [`Actor::Options`] of an [`ErasedActor`]: the wrapped protocol's options, functions and constants.
+/// A protocol's options, functions and constants. They are the [`Actor::Options`] of the type-erased actor.
 #[derive(Clone)]
-pub(crate) struct ErasedProtocol {
+pub struct ErasedProtocol {
     pub(super) functions: Rc<dyn ProtocolFunctions>,
     pub(super) message_kinds: &'static [MessageKind],
     pub(super) fact_kinds: &'static [FactKind],
@@ -32,13 +33,15 @@ pub(crate) struct ErasedProtocol {
     pub(crate) reads_clocks: Rc<Cell<bool>>,
     pub(super) new_checkers: fn() -> Checkers<ErasedActor>,
     pub(super) monitor_sees_messages: bool,
+    pub(super) name_timers: fn(&mut Trace),
     /// The names of the monitor's properties and of the checks of actions.
     pub(crate) monitored_checks: Vec<&'static str>,
 }
 
 impl ErasedProtocol {
-    pub(super) fn new<A: Actor>(options: A::Options) -> ErasedProtocol {
-        let shared = action_checks::<A>().filter(|check| !check.is_invariant());
+    pub fn new<A: Actor>(options: A::Options) -> ErasedProtocol {
+        let mut monitored_checks = A::monitored_properties(&options);
+        monitored_checks.append(&mut action_check_names::<A>(false));
         ErasedProtocol {
             message_kinds: A::message_kinds(&options),
             fact_kinds: A::fact_kinds(&options),
@@ -48,7 +51,8 @@ impl ErasedProtocol {
             reads_clocks: Rc::new(Cell::new(A::reads_clocks(&options))),
             new_checkers: erased_checkers::<A>,
             monitor_sees_messages: A::monitor_sees_messages(&options),
-            monitored_checks: A::monitored_properties(&options).into_iter().chain(shared.map(|check| check.name())).collect(),
+            name_timers: Trace::name_timers::<A::Timer>,
+            monitored_checks,
             functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
         }
     }

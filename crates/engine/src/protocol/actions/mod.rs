@@ -42,10 +42,10 @@ pub const LEADER_ACTIONS: &str = "leader-actions";
 pub struct ActionCheck<A: Actor> {
     name: &'static str,
     summary: &'static str,
-    constructor: Constructor<A>,
+    pub(crate) constructor: Constructor<A>,
 }
 
-enum Constructor<A: Actor> {
+pub(crate) enum Constructor<A: Actor> {
     Checker(fn() -> Box<dyn Checker<A>>),
     Invariant(fn() -> Box<dyn Invariant<A>>),
 }

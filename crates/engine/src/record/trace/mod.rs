@@ -295,9 +295,8 @@ impl Trace {
     }
 
     /// Sets the names of the timers. Needed after a type-erased run, whose actor knows its timers only by index.
-    pub(crate) fn with_timer_names<T: crate::base::timers::Timer>(mut self) -> Trace {
+    pub(crate) fn name_timers<T: crate::base::timers::Timer>(&mut self) {
         Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::of_timers::<T>();
-        self
     }
 
     /// Names the timers by their indices, for a protocol that declares none.

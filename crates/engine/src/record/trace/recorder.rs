@@ -128,6 +128,10 @@ pub(crate) struct Recording<A: Actor> {
 impl<A: Actor> Recorder<A> {
     /// Without a selection, nothing is recorded.
     pub(crate) fn new(selection: Option<TraceSelection>) -> Recorder<A> {
+        if !A::IS_TRACEABLE {
+            assert!(selection.is_none(), "this engine records no trace; use erased::trace, or set Actor::IS_TRACEABLE");
+            return Recorder(None);
+        }
         Recorder(selection.map(|selection| {
             Box::new(Recording {
                 // Reserve up front: untouched pages cost nothing, whereas growing would copy.
@@ -164,13 +168,15 @@ impl<A: Actor> Recorder<A> {
 
     #[inline]
     pub(crate) fn is_enabled(&self) -> bool {
-        self.0.is_some()
+        A::IS_TRACEABLE && self.0.is_some()
     }
 
     /// Calls `add` with the recording, if tracing is enabled.
     #[inline(always)]
     pub(crate) fn record(&mut self, add: impl FnOnce(&mut Recording<A>)) {
-        if let Some(recording) = &mut self.0 {
+        if A::IS_TRACEABLE
+            && let Some(recording) = &mut self.0
+        {
             mark_branch_as_cold();
             add(recording);
         }
@@ -202,7 +208,11 @@ impl<A: Actor> Recorder<A> {
         self.record(|recording| recording.waits(add));
     }
 
+    #[inline]
     pub(crate) fn states(&mut self) -> Option<(&mut StateRecorder, &TraceSelection)> {
+        if !A::IS_TRACEABLE {
+            return None;
+        }
         let recording = self.0.as_mut()?;
         Some((recording.state_recorder.as_mut()?, &recording.selection))
     }

@@ -206,7 +206,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[cfg_attr(not(unoptimised), inline(always))]
     fn notify_optional_observers(&mut self, event: WorldEvent<'_, A>) {
-        if self.recorder.is_enabled() {
+        // The compiler generates `record` unless it finds the constant in this very function.
+        if A::IS_TRACEABLE && self.recorder.is_enabled() {
             self.record(event);
         }
         self.gather(event);
