@@ -201,6 +201,8 @@ fn setup_with_quiet_period(job: &Job<'_>, end: Time, quiet: Nanos) -> Option<Set
     let duration = end.0.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
     let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
     setup.settings.withholds_freed_records |= job.setup.verify;
+    // Nobody reads these samples, and a quiet period of hours would have millions of them.
+    setup.settings.monitoring = None;
     // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
     setup.settings.unlimited_disks_from = Some(end);
     for population in &mut setup.populations {
