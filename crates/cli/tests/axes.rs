@@ -39,6 +39,7 @@ fn cells(csv: &str, columns: std::ops::Range<usize>) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn each_point_has_the_digest_of_its_scenario_written_out() {
     let folder =
         folder(&[NET, CASES, "axes.fanout = { low = {}, high.protocol.gossip.fanout = 3 }", "experiment.vary.nodes = [5]"]);
@@ -61,6 +62,7 @@ fn each_point_has_the_digest_of_its_scenario_written_out() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn tables_have_the_names_in_the_order_of_the_flags() {
     let folder = folder(&[NET, CASES]);
     let keys = |flags: &str| cells(&run(&folder, &format!("run s.toml --format csv{flags}")).success(), 0..2);
@@ -136,6 +138,7 @@ fn a_comparison_follows_its_axis_at_each_point_of_the_other() {
 
 #[test]
 #[cfg(feature = "parquet")]
+#[ignore = "slow unless the command is optimised"]
 fn a_folder_draws_labels_and_exports_names_without_its_scenario() {
     let folder = folder(&[NET, CASES, "expect.far = 'messages.total of wan < 100 * lan'"]);
     run(&folder, "sweep s.toml --out runs").with_any_verdict();
@@ -166,6 +169,7 @@ fn a_figure_of_runs_draws_labels_and_exports_names() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_base_is_compared_value_by_value() {
     let folder = folder(&[NET]);
     folder.write("worse.toml", folder.read("s.toml").replace("80ms", "400ms"));

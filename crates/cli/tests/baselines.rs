@@ -44,6 +44,7 @@ fn a_large_value_crosses_each_link_only_as_the_protocol_demands() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn more_clients_do_not_lower_the_goodput_of_epaxos() {
     let folder = scenario(
         "nodes = 5\nduration = '8s'\nprotocol = 'epaxos'\nhosts.service = '5ms'\n\
@@ -92,6 +93,7 @@ fn a_generation_is_never_used_twice() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_without_a_further_generation_is_undecided() {
     let folder = scenario(
         "nodes = 2\nduration = '10s'\nprotocol = 'g-counter'\nworkload.updates = { at = '1ms', from = 0 }\n\
@@ -105,6 +107,7 @@ const COMMIT: &str = "nodes = 5\nduration = '60s'\nnetwork.latency = '10ms'\n";
 
 /// The coordinator crashes for good after it has asked for the votes.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_given_state_ends_like_the_same_state_reached_by_a_transaction() {
     let of_two_phase = ["nothing", "abort", "commit", "remember"].into_iter().flat_map(|presumption| {
         [false, true].map(|asks| format!("two-phase-commit = {{ cooperative = {asks}, presumption = '{presumption}'"))

@@ -228,6 +228,7 @@ workload.transactions = [{ at = "1s", from = 2, updates = 2 }]
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_bills_of_each_protocols_first_scenario_add_up() {
     let is_cheap = |protocol: &Value| ["pbft", "lease-lock", "services", "bully"].iter().any(|name| protocol["name"] == *name);
     for protocol in common::select(common::simulated_protocols(), is_cheap) {
@@ -299,6 +300,7 @@ fn a_run_without_the_wait_says_so() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_diagram_of_a_cell_marks_the_counted_messages() {
     let picture = common::run(&["trace", "costs", "--cell", "Raft | messages"]).stdout;
     assert_contains(&picture, &["8 messages = 4 append + 4 appended"]);

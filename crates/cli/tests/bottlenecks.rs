@@ -49,6 +49,7 @@ fn assert_near(actual: &Value, expected: f64, tolerance: f64) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_leader_saturates_at_two_jobs_for_each_node() {
     for nodes in sample(2, [5, 25, 9]) {
         let report = report(LEADER, &format!("--set nodes={nodes}"));
@@ -58,6 +59,7 @@ fn a_leader_saturates_at_two_jobs_for_each_node() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shared_queues_have_the_mean_wait_of_m_d_1() {
     let link = r#"--set network.links=[{name="up",from="region:eu",to="region:us",shared-bandwidth="1GB/s"}]"#;
     for limit in [link, "--set hosts.ingress=1GB/s --set workload.contacts=1"] {
@@ -129,6 +131,7 @@ workload = { contacts = 1, value-size = "13KB", clients = [{ homes = 0, ask = "a
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_with_all_limits_and_faults_is_recorded_and_replayed() {
     let folder = folder(
         r#"

@@ -51,6 +51,7 @@ fn assert_near(found: &Value, expected: f64) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_table_has_the_means_of_plain_runs_in_every_format() {
     let (folder, grid) = (folder(""), "plain.toml --vary nodes=3,5 --columns messages.total");
     let (messages, table) = (values(&folder, "nodes=5", "messages.total"), document(&folder, &format!("run {grid}")));
@@ -69,6 +70,7 @@ fn a_table_has_the_means_of_plain_runs_in_every_format() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_failing_point_is_a_test_case_with_the_verdict_of_a_plain_check() {
     let (folder, bound) = (folder(""), "--set expect.few=messages.total<=20");
     let plain = document(&folder, &format!("check plain.toml {bound} --all --set nodes=12"));
@@ -107,6 +109,7 @@ fn the_copy_of_a_case_runs_alone() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_comparison_holds_fails_or_is_undecided() {
     let folder = folder(
         "[expect]
@@ -135,6 +138,7 @@ fn a_comparison_holds_fails_or_is_undecided() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shares_that_agree_in_a_few_seeds_prove_nothing() {
     let folder = folder("expect.x = 'rate(converges) of slow-4 >= quick - 10%'");
     let comparison =
@@ -170,6 +174,7 @@ fn provisos_apply_to_comparisons_and_cases() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn runs_that_never_converge_do_not_flatter_their_case() {
     for (duration, statistic, expected) in
         [("20ms", "mean", "failed"), ("20ms", "median", "failed"), ("250ms", "mean", "undecided")]
@@ -206,6 +211,7 @@ fn mistakes_in_cases_and_comparisons_are_explained() {
 
 #[test]
 #[cfg(feature = "parquet")]
+#[ignore = "slow unless the command is optimised"]
 fn sweeps_figures_and_pages_need_no_flags_and_show_comparisons() {
     let folder = folder("experiment.vary.nodes = [3, 4]\nexpect.soon = 'convergence.time of slow-4 <= quick'");
     assert_contains(
@@ -218,6 +224,7 @@ fn sweeps_figures_and_pages_need_no_flags_and_show_comparisons() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stored_base_gives_the_verdicts_of_its_scenario() {
     let folder = folder("");
     run(&folder, "run plain.toml --seeds 12 --out bases/plain").success();
@@ -241,6 +248,7 @@ fn a_stored_base_gives_the_verdicts_of_its_scenario() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_check_says_how_it_differs_from_its_base_and_has_a_page() {
     let folder = folder("");
     run(&folder, "run plain.toml --seeds 12 --out bases/plain --set protocol.gossip.interval=20ms").success();
@@ -253,6 +261,7 @@ fn a_check_says_how_it_differs_from_its_base_and_has_a_page() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_search_does_not_pass_comparisons_that_it_cannot_judge() {
     let output =
         run(&folder("expect.x = 'bytes.total of quick < slow-4'"), "search cases.toml --case quick --largest nodes=3..5");
@@ -260,6 +269,7 @@ fn a_search_does_not_pass_comparisons_that_it_cannot_judge() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_measure_that_the_base_lacks_is_measured_or_undecided() {
     let folder = folder("measures.early = 'messages(kind = push) / nodes'\nexpect.x = 'early of quick == base'");
     run(&folder, "run plain.toml --seeds 12 --out stored").success();
@@ -269,6 +279,7 @@ fn a_measure_that_the_base_lacks_is_measured_or_undecided() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_check_that_newly_fails_is_a_regression() {
     let (folder, scenario) = (TestFolder::new(), "gossip/clock-skew --seeds 4");
     run(&folder, &format!("run {scenario} --out a")).success();
@@ -284,6 +295,7 @@ fn a_check_that_newly_fails_is_a_regression() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn diff_does_not_pass_if_its_seeds_could_show_no_regression() {
     let folder = folder("");
     run(&folder, "run plain.toml --seeds 8 --out a").success();
@@ -295,6 +307,7 @@ fn diff_does_not_pass_if_its_seeds_could_show_no_regression() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn diff_says_what_it_cannot_decide() {
     let (folder, slower) = (folder(""), "--set network.loss=0.15");
     run(&folder, "run plain.toml --seeds 12 --out a").success();

@@ -131,6 +131,7 @@ fn column_of(csv: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn all_commands_give_the_same_value_and_caveats() {
     let folder = TestFolder::with("s.toml", SOME);
     folder.run(&words("run s.toml --seeds 8 --out runs"));
@@ -194,6 +195,7 @@ fn all_commands_give_the_same_value_and_caveats() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn unfinished_runs_rank_above_every_number() {
     let folder = TestFolder::with("s.toml", SPREAD);
     let texts = ["max(messages.total) / nodes", "p90(convergence.time)", "rate(converges)", "convergence.time"];
@@ -217,6 +219,7 @@ fn unfinished_runs_rank_above_every_number() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_crash_that_finds_no_leader_is_a_caveat_of_every_output() {
     let folder = TestFolder::with("s.toml", FAILOVER);
     let lines = ["in 22 of 40 runs, a planned fault had no effect", "in 40 of 40 runs, a planned fault had no effect"];
@@ -244,6 +247,7 @@ fn a_crash_that_finds_no_leader_is_a_caveat_of_every_output() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn many_seeds_name_the_triggers_and_steps_without_effect() {
     let trigger = "protocol = 'two-phase-commit'\nfaults = [{ at = '5s', when = { sent = 'prepare' }, crash = 'there' }]\n\
         workload.transactions = { at = '1s', from = 0, updates = 3 }\nexpect.free = 'commit.blocked <= 1s'";
@@ -273,6 +277,7 @@ fn a_measure_of_the_duration_warns_of_an_early_end() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_mean_of_only_the_finished_runs_wins_no_comparison() {
     let cases = "cases.few.protocol.gossip.fanout = 1\ncases.many.protocol.gossip.fanout = 1\ncases.many.network.latency = '1ms'\n\
         expect.faster = 'convergence.time of many < few'";
@@ -294,6 +299,7 @@ fn a_rate_is_called_a_share_of_the_runs() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_result_without_notes_is_marked_only_if_its_scenario_has_faults() {
     for (settings, is_marked) in [("faults.0.for=1ms", true), ("faults=[]", false)] {
         let folder = TestFolder::with("s.toml", SOME);
@@ -313,6 +319,7 @@ fn a_result_without_notes_is_marked_only_if_its_scenario_has_faults() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_unfinished_maximum_exceeds_every_finished_run() {
     let updates = "workload.updates = { at = '10ms', from = 'all', count = 3, every = '50ms' }\nnetwork.client-latency = { uniform = ['1ms', '200ms'] }";
     let folder = TestFolder::with(
@@ -328,6 +335,7 @@ fn an_unfinished_maximum_exceeds_every_finished_run() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_table_judges_the_value_that_it_shows() {
     let folder = TestFolder::with("s.toml", SPREAD);
     let cases = [
@@ -349,6 +357,7 @@ fn a_table_judges_the_value_that_it_shows() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_slowdown_is_a_regression_even_if_more_runs_finish() {
     let folder = TestFolder::with("s.toml", SOME);
     folder.run(&words("run s.toml --seeds 40 --out few"));

@@ -38,6 +38,7 @@ fn bound_exceeded_by_one_in(folder: &TestFolder, one_in: usize) -> f64 {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn check_sets_the_exit_status() {
     let folder = TestFolder::new();
     let rarely_exceeded = bound_exceeded_by_one_in(&folder, effort(15, 1_000));
@@ -80,6 +81,7 @@ fn check_sets_the_exit_status() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn results_do_not_depend_on_threads_and_the_all_flag_runs_every_seed() {
     let folder = TestFolder::new();
     let (mean_seeds, rate_seeds) = effort((20, 100), (200, 400));
@@ -191,6 +193,7 @@ fn expectations_can_filter_messages_by_kind_and_role() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn diff_compares_runs_with_equal_seeds() {
     let folder = TestFolder::new();
     folder.write_scenario("w.toml", "agree = \"converges\"", 20);

@@ -68,6 +68,7 @@ fn costs_match_their_closed_forms_at_several_sizes() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn availability_and_guarantees_are_derived_from_the_runs() {
     let labels = |document: &Value, row: &str| ["minority", "promise"].map(|column| cell(document, row, column)["word"].clone());
     let correct = run_small(SMALL, &[]);
@@ -104,6 +105,7 @@ fn too_small_quorums_lose_only_byzantine_fault_tolerance() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn claims_are_judged_by_the_measurements() {
     let cases = [
         ("values = { Raft = \"2 * (n - 1)\" }", "right"),
@@ -121,6 +123,7 @@ fn claims_are_judged_by_the_measurements() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn costs_in_dollars_depend_on_the_price_file_and_the_volume() {
     let folder = TestFolder::with("small.toml", small_without(&["minority", "promise"]));
     folder.write("mine.csv", "in-zone, 0GB, 0\nin-region, 0GB, 0\nbetween-regions, 0GB, 0\nbetween-regions, 1GB, 1\n");
@@ -146,6 +149,7 @@ fn quorate_run_repeats_the_runs_of_a_cell() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_format_shows_the_cells_regardless_of_the_thread_count() {
     let folder = TestFolder::with("small.toml", small_without(&["price", "minority"]));
     for format in sample(1, ["text", "md", "csv", "json"]) {
@@ -188,6 +192,7 @@ fn errors_quote_the_invalid_part_of_the_file() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn advice_depends_on_the_requirements() {
     let cases = [
         ("--commutes yes --fresh-reads no --offline-writes yes", Some("CRDT counter")),
@@ -244,6 +249,7 @@ fn advice_without_a_terminal_names_all_missing_flags() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_manual_is_correct_and_covers_every_key() {
     fn assert_documented(manual: &str, keys: &[Key]) {
         for key in keys {

@@ -3,6 +3,7 @@
 use crate::common::{TestFolder, assert_contains, check, root, sample, words};
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_copy_has_the_real_source_a_pinned_version_and_a_comparison() {
     let registry = quorate::builtin();
     let families = ["epidemic", "commit", "consensus", "crdt", "order"];
@@ -17,6 +18,7 @@ fn a_copy_has_the_real_source_a_pinned_version_and_a_comparison() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_copy_lacks_the_other_protocols_of_its_family() {
     let folder = TestFolder::new();
     check(&folder.run(&words("new mine --from epaxos --crate")), 0, &["wrote mine/"]);

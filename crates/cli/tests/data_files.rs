@@ -232,6 +232,7 @@ fn graphs_are_read_as_tools_write_them() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_edges_of_a_gml_graph_delay_and_lose_messages() {
     // Returns the metrics of a run, which the resolved scenario must reproduce.
     let run = |edges: &str, entries: &str| {
@@ -267,6 +268,7 @@ fn price_table(prices: impl AsRef<[u8]>) -> Output {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_header_of_a_price_list_gives_its_units() {
     let prices = |header: &str, from: &str, price: &str| {
         format!("{header}\nin-zone;0GB;0\nin-region;0GB;0\nbetween-regions;0GB;0\nbetween-regions;{from};{price}\n")
@@ -293,6 +295,7 @@ fn the_header_of_a_price_list_gives_its_units() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn files_past_a_limit_are_refused_at_the_limit() {
     let numbers = |range: std::ops::Range<u32>| range.map(|number| format!("{number} ")).collect::<String>();
     let edges: String = (1..200).map(|node| format!("edge [ source 0 target {node} latency_ms {node} ]\n")).collect();

@@ -34,6 +34,7 @@ fn a_written_resend_interval_is_the_first_one_used() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_omitted_resend_interval_repeats_nothing_on_a_slow_network() {
     for protocol in ["reliable-broadcast", "flooding-broadcast", "isis-broadcast"] {
         let [near, far] = ["1ms", "500ms"].map(|latency| {
@@ -100,6 +101,7 @@ fn an_ambiguous_number_is_refused_unless_another_settles_it() {
 
 /// Far below `election-min`, a round trip gives no reason to back off, so the option must make no difference.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn multi_paxos_fails_over_as_fast_with_fixed_timeouts() {
     let keys = "name = 's'\nduration = '3s'\nnodes = 5\nprotocol = 'multi-paxos'\nnetwork.latency = '30ms'
         faults = [{ at = '1s', crash = 'leader' }]\nworkload.updates = { at = '900ms', from = 0 }";

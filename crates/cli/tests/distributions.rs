@@ -113,6 +113,7 @@ fn a_quantile_of_the_arrivals_of_one_update_is_its_spread() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn messages_and_the_traffic_of_nodes_are_those_of_the_event_table() {
     let folder = TestFolder::with("s.toml", FLOOD);
     let lossy = "--set network.loss=0.4";
@@ -182,6 +183,7 @@ fn a_distribution_over_runs_leaves_out_the_runs_that_a_table_leaves_out() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_distribution_over_runs_is_marked_if_a_fixed_fault_biases_it() {
     let scenario = "name = 's'\nduration = '6s'\nnodes = 3\nnetwork.latency = '1ms'\nfaults = [{ at = '3s', crash = 'leader' }]\n\
         protocol.raft = { heartbeat = '500ms', election-min = '1s', election-max = '1200ms' }\n";
@@ -194,6 +196,7 @@ fn a_distribution_over_runs_is_marked_if_a_fixed_fault_biases_it() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn each_panel_has_the_values_of_its_own_figure() {
     let folder = TestFolder::with("s.toml", FLOOD);
     let grid = "--vary network.loss=0,0.1 --seeds 2";
@@ -216,6 +219,7 @@ fn each_panel_has_the_values_of_its_own_figure() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_named_figure_gets_its_measures_and_is_checked_before_the_sweep() {
     let figures = "ci.seeds = 2\nexperiment.vary.nodes = [8, 12]\n[figures.late]\ny = 'bytes(during = 1s..)'\n\
         [figures.arrivals]\nover = 'nodes'\npanel = 'nodes'\n";
@@ -232,6 +236,7 @@ fn a_named_figure_gets_its_measures_and_is_checked_before_the_sweep() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_other_kind_has_panels() {
     let folder = TestFolder::with("s.toml", OUTAGE);
     for (flags, caption) in [

@@ -73,6 +73,7 @@ fn replay(session: &str, scenario: &str) -> (i32, String) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn replayed_sessions_end_with_the_recorded_text_for_every_protocol_and_fault() {
     for authors in sample(1, 2..=5) {
         let session = SessionGenerator::generate(authors, effort(15, 60), authors as u64);

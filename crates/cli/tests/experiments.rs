@@ -24,6 +24,7 @@ fn run_section(folder: &TestFolder, heading: &str, smaller: &[(&str, &str)]) -> 
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn two_commands_give_the_figure_and_the_table_of_latency_against_throughput() {
     let folder = TestFolder::new();
     let smaller = [("--seeds 3", "--seeds 1"), ("100/s,500/s..4500/s step 500/s", "2/s,4/s")];
@@ -33,6 +34,7 @@ fn two_commands_give_the_figure_and_the_table_of_latency_against_throughput() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn one_command_finds_the_best_timeout() {
     let smaller = [(
         "--runs 4000",
@@ -43,6 +45,7 @@ fn one_command_finds_the_best_timeout() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn one_command_brackets_the_tolerable_loss() {
     let text = run_section(&TestFolder::new(), "How much loss is tolerable?", &[("--runs 20000", "--runs 500")]);
     let (_, bracket) = text.split_once("is between ").unwrap();

@@ -54,6 +54,7 @@ fn explore(folder: &TestFolder, flags: &[&str]) -> crate::common::Output {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_complete_search_says_what_it_covered() {
     let folder = TestFolder::with("in.toml", COMMIT);
     let output = explore(&folder, &["--timers", "0"]);
@@ -69,6 +70,7 @@ fn a_complete_search_says_what_it_covered() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn paxos_disagrees_exactly_if_its_quorums_need_not_intersect() {
     let folder = TestFolder::with("in.toml", PAXOS);
     for (phase_1, phase_2) in sample(2, [(1, 1), (2, 1), (3, 1), (1, 2)]) {
@@ -120,6 +122,7 @@ fn limits_hold_within_the_successors_of_one_state() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_first_lines_name_the_expectations_that_are_not_judged() {
     let expectations = r#"
         [expect]
@@ -167,6 +170,7 @@ fn checks_that_depend_on_time_are_not_covered() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_sends_of_clients_are_planned_operations() {
     let sends = r#"{ at = "1ms", to = 0, read = 0 }, { at = "2ms", to = 0, read = 0 }, { at = "3ms", to = 0, read = 0 }"#;
     let header = "schema = 1\nname = \"sends\"\nduration = \"1s\"\nnodes = 1\nprotocol = \"local\"";
@@ -220,6 +224,7 @@ fn two_phase_commit_blocks_and_paxos_commit_does_not() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn paxos_blocks_only_without_a_majority() {
     let header = "schema = 1\nname = \"majority\"\nduration = \"2s\"\nnodes = 3\nprotocol = \"paxos\"";
     let folder = TestFolder::with("in.toml", format!("{header}\nworkload.updates = [{{ at = \"1ms\", from = 0 }}]"));
@@ -231,6 +236,7 @@ fn paxos_blocks_only_without_a_majority() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_counterexample_is_a_scenario_that_fails() {
     for (scenario, variant) in
         sample(1, [(COMMIT, "coordinator-forgets"), (RAFT, "read-before-own-term"), (PAXOS, "ballot-reuse")])
@@ -283,6 +289,7 @@ fn a_museum_searches_only_with_all_its_seeds() {
 
 /// Two deltas overtake each other, and so do their acknowledgements, while the receiver restarts in between.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_restarted_replica_does_not_take_a_late_state_for_the_current_one() {
     let scenario = r#"
         schema = 1

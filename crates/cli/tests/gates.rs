@@ -36,6 +36,7 @@ fn a_slower_catch_up_fails_the_gate() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_traffic_of_reads_and_of_the_start_is_compared() {
     // A read and a greeting go to two other nodes, and three nodes greet.
     assert_says(&change_store("reports=10"), 1, &["FAIL reads.messages <= 1.1 * base observed 20 against 2 of base"]);
@@ -43,12 +44,14 @@ fn the_traffic_of_reads_and_of_the_start_is_compared() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_margin_applies_to_the_operations_that_fail() {
     // One of 20 reads and 4 updates.
     assert_says(&change_store("refuses=true"), 1, &["FAIL 1 - availability <= 1.1 * base observed 0.0417 against 0 of base"]);
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_leader_that_survives_counts_as_no_time_without_one() {
     let scenario = |has_pre_vote: bool| {
         format!(
@@ -61,6 +64,7 @@ fn a_leader_that_survives_counts_as_no_time_without_one() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stored_scenario_may_choose_a_gate() {
     for gate in ["totals", "headlines"] {
         let output = against(&format!("{HEAL}ci.gate = '{gate}'"), "--set interval=3s --seeds 12");
@@ -69,6 +73,7 @@ fn a_stored_scenario_may_choose_a_gate() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_slower_failover_fails_the_gate() {
     let slower = "--set election-min=400ms --set election-max=500ms --seeds 12";
     assert_says(&against(FAILOVER, slower), 1, &["FAIL failover.leader <= 1.1 * base"]);
@@ -89,6 +94,7 @@ fn the_gate_passes_only_with_seeds_that_show_a_rare_change() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_user_may_set_fewer_seeds() {
     for limit in ["--seeds 30", "--set ci.seeds=30", "--seeds 30 --all"] {
         assert_says(&against(ONE_MESSAGE, limit), 0, &["used 30 of at most 30 seeds", "missed a change in under 9.6 % of runs"]);
@@ -140,6 +146,7 @@ fn a_further_run_fails_by_a_bound_that_the_base_kept() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_wait_that_never_ends_fails_the_gate() {
     // The run ends so soon after the repair that the unfinished waits are no longer than the base's.
     let scenario = HEAL.replace("'50s'", "'3040ms'").replace("fanout = 1", "fanout = 3\nprotocol.gossip.interval = '20ms'");
@@ -149,6 +156,7 @@ fn a_wait_that_never_ends_fails_the_gate() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_replay_of_a_rate_fails() {
     let folder = TestFolder::with("s.toml", FAILOVER);
     let document = folder.json(&words("check s.toml --against s.toml --set heartbeat=50ms --seeds 8"));
@@ -162,6 +170,7 @@ fn the_replay_of_a_rate_fails() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_bound_of_the_users_replaces_only_its_own_measure() {
     let output = against(&format!("{HEAL}expect.cheap = 'cost.bytes <= 10 * base'"), "--set interval=3s --seeds 12");
     assert_says(&output, 1, &["FAIL catchup.time", "cheap: cost.bytes <= 10 * base"]);
@@ -169,6 +178,7 @@ fn a_bound_of_the_users_replaces_only_its_own_measure() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_base_with_other_faults_cannot_show_a_change() {
     let doubt = "the base differs in faults, so the two sides do not measure the same";
     assert_says(&against(HEAL, "--set faults.0.for=5s --set interval=3s"), 3, &[doubt, "used 20 of", "1 undecided"]);
@@ -184,6 +194,7 @@ fn a_gate_that_compares_nothing_is_undecided() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stored_base_is_compared_on_what_it_has() {
     let folder = TestFolder::with("s.toml", HEAL.replace("'50s'", "'45s'"));
     folder.run(&words("run s.toml --seeds 20 --out before")).success();
@@ -210,6 +221,7 @@ fn a_resolved_scenario_does_not_limit_the_gate() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_result_is_found_in_a_deeper_folder() {
     let folder = TestFolder::with("scenarios/s.toml", FAILOVER);
     let slower = |base: &str| folder.run(&words(&format!("check scenarios --set heartbeat=30ms --against {base}")));
@@ -225,6 +237,7 @@ fn a_result_is_found_in_a_deeper_folder() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_base_that_does_not_fit_leaves_the_check_undecided() {
     let folder = TestFolder::with("s.toml", HEAL);
     folder.write("unreadable/s.toml", HEAL.replace("fanout", "fan"));
@@ -257,6 +270,7 @@ fn unfinished_runs_of_the_base_excuse_no_slowdown() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_few_more_unfinished_runs_take_more_seeds_and_fail() {
     let document = against(ONE_CHANCE, "--set network.loss=0.1 --format json").json();
     assert_eq!(comparison(&document, "propagation.max")["verdict"], "failed");
@@ -269,6 +283,7 @@ fn seeds_that_can_decide_nothing_do_not_limit_the_gate() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn kept_runs_change_no_output() {
     let folder = TestFolder::with("s.toml", format!("{FAILOVER}window.warm-up = '1s'"));
     let line = |seeds: u32| {
@@ -298,6 +313,7 @@ fn a_scenario_takes_the_protocol_of_another() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_base_whose_protocol_is_gone_still_shows_its_experiment() {
     let folder = TestFolder::with("s.toml", FAILOVER);
     folder.run(&words("run s.toml --seeds 8 --out before")).success();

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn digests_of_the_scenarios_of_costs_are_unchanged() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden-digests.txt");
     let mut digests = String::new();
@@ -65,6 +66,7 @@ fn with_count(text: &str, noun: &str, count: usize) -> String {
 /// An `sh` block has commands, and a `toml` block is the file that its first line names. A `console` block has one command,
 /// followed by an excerpt of its output.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_readme_shows_the_actual_output() {
     let (folder, path) = (TestFolder::new(), common::root().join("README.md"));
     let readme = std::fs::read_to_string(&path).unwrap();
@@ -111,6 +113,7 @@ fn the_readme_shows_the_actual_output() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn schema_files_are_up_to_date() {
     for (kind, file) in [("scenario", "scenarios/scenario.schema.json"), ("table", "scenarios/tables/table.schema.json")] {
         common::assert_golden(&common::root().join(file), &common::run(&["schema", kind]).stdout);

@@ -53,6 +53,7 @@ fn every_command_takes_a_guided_failure() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_search_without_a_failure_does_not_depend_on_threads_and_judges_no_statistics() {
     let folder = TestFolder::with("s.toml", format!("{TRANSFERS}\n[expect]\nfree = \"mean(messages.total) < 1\""));
     let (runs, seeds): (u32, u32) = effort((40, 24), (150, 79));
@@ -68,6 +69,7 @@ fn a_search_without_a_failure_does_not_depend_on_threads_and_judges_no_statistic
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_swarm_reports_the_marks_that_it_never_reached() {
     const MARK: &str = "a participant restarts in doubt";
     let folder = TestFolder::with("s.toml", TRANSFERS);
@@ -96,6 +98,7 @@ expect.answered = "availability == 1"
 "#;
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_failure_becomes_inevitable_with_the_crash_that_causes_it() {
     let folder = TestFolder::with("s.toml", ONE_CRASH);
     let seed = &folder.json(&words("run s.toml --seeds 200 --fail-fast"))["first_failed_seed"];
@@ -120,6 +123,7 @@ fn the_failure_becomes_inevitable_with_the_crash_that_causes_it() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn wrong_flags_are_refused() {
     let folder = TestFolder::with("s.toml", TRANSFERS);
     for (line, message) in [

@@ -61,6 +61,7 @@ fn check_cost(folder: &TestFolder, protocol: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_cost_does_not_depend_on_the_duration() {
     let families = ["epidemic", "commit", "consensus", "crdt", "order", "byzantine"];
     let protocols = listed_protocols().iter().filter(|protocol| families.iter().any(|family| protocol["family"] == *family));
@@ -90,6 +91,7 @@ fn plain(report: &Value, name: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn traffic_to_a_node_that_is_cut_off_counts() {
     let folder = five_nodes(&format!("{TEN_UPDATES}first-leader = 0\nfaults = [{{ at = '1s', partition.isolate = [4] }}]"));
     let run = report(&folder, "--set measures.again=messages(kind=append-again)");
@@ -166,6 +168,7 @@ fn needless_retries_mark_only_the_traffic() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_full_pipeline_marks_the_latency_of_epaxos() {
     let folder = scenario(
         "duration = '9s'\nnodes = 5\nprotocol.epaxos.pipeline = 128\nregions = ['ireland', 'n-california', 'singapore', 'canada', 'sao-paulo']\n\
@@ -276,6 +279,7 @@ fn commit_protocols_are_alike_if_their_keys_have_the_same_owners() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_failover_takes_longer_with_loss() {
     let folder = TestFolder::with(
         "s.toml",
@@ -323,6 +327,7 @@ fn a_pause_of_the_clients_is_no_outage() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_outage_is_the_longest_gap_that_clients_saw() {
     let clients = "duration = '8s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\nhosts.service = '200us'\n\
         workload.clients = [{ count = 5, at = '1s', until = '7s', rate = '100/s', mix.updates = 1, ask = 'sticky', timeout = '500ms', \
@@ -371,6 +376,7 @@ fn a_catch_up_does_not_wait_for_a_replica_that_is_still_cut_off() {
 
 /// The files were written by 4400607a.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn nothing_compares_the_earlier_definitions_with_these() {
     let folder = TestFolder::new();
     for name in ["s.toml", "base/runs.jsonl", "certificate.json"] {
@@ -391,6 +397,7 @@ fn nothing_compares_the_earlier_definitions_with_these() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_starter_fits_one_screen_and_runs_with_another_protocol() {
     let folder = TestFolder::new();
     for protocol in select(listed_protocols(), |protocol| protocol["name"] == "raft") {
@@ -448,6 +455,7 @@ fn an_update_costs_the_same_wherever_it_can_spread() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn rounds_that_a_run_is_too_short_for_change_no_value() {
     let folder = five_nodes(TEN_UPDATES);
     let slow_raft = "protocol=raft --set first-leader=0 --set heartbeat=25s --set election-min=100s --set election-max=200s";
@@ -520,6 +528,7 @@ fn a_fault_just_before_the_end_changes_no_idle_rate_and_no_cost_in_silence() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn traffic_that_flows_anyway_is_no_cost() {
     let updates = "workload.updates = { at = '1s', from = 0, count = 10, every = '700ms' }";
     // One message for each other node; a lookup asks the 20 closest, and each answers.

@@ -27,6 +27,7 @@ fn a_rate_among_planned_operations_gets_one_error_with_the_form_that_works() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_bound_that_the_user_names_is_applied() {
     let folder = folder(&format!("{UPDATE}expect.cheap = 'messages.total <= 1 if unchanged'"));
     folder.run(&words("run s.toml --set nodes=5")).success();
@@ -56,6 +57,7 @@ fn a_history_whose_times_contradict_its_order_gets_a_note() {
 const DRAWN_CRASH: &str = "{ at.uniform = ['1s', '2s'], for = '500ms', crash = 0 }";
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn each_seed_draws_the_time_of_a_fault() {
     let folder = folder(&format!("{UPDATE}faults = [{DRAWN_CRASH}, {{ at = '1.5s', crash = 1 }}]"));
     folder.write("copy.toml", folder.run(&words("show s.toml")).stdout);

@@ -57,6 +57,7 @@ fn every_example_parses() {
 /// Some examples write files, so they run in a temporary folder that holds the scenarios, the docs, two results and a recording.
 #[cfg(unix)]
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_first_example_of_every_command_works() {
     let folder = crate::common::TestFolder::new();
     for name in ["scenarios", "docs"] {

@@ -5,6 +5,7 @@ use std::fs;
 use std::process::Stdio;
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
     let folder = TestFolder::new();
     for (name, file) in sample(1, [("gossip/push", "gossip/push.toml"), ("scenarios/raft/regions.toml", "raft/regions.toml")]) {

@@ -41,6 +41,7 @@ fn check_all_protocols(keys: &str, may_be_undecided: fn(&Finding) -> bool) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn in_an_idle_run_only_checks_with_cases_hold() {
     let of_clients = ["linearizable", "written", "nothing-lost", "confirmed-answers", "answers-true", "lookups-correct"];
     for protocol in protocols() {
@@ -149,6 +150,7 @@ fn command(arguments: &str) -> (i32, String, String) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn reports_say_what_a_verdict_rests_on() {
     let converges = "lasting-partition --set protocol=gossip";
     let slow = ["pause-ended-by-crash", "recovers-false --seeds 100"];

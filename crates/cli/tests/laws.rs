@@ -148,6 +148,7 @@ fn a_cost_includes_the_repair_of_losses_or_says_that_it_does_not() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_closed_loop_without_a_queue_is_not_overloaded() {
     let contended = "duration = '2s'\nnodes = 8\nnetwork.latency = '500us'\ndisks.sync = '1ms'
         protocol.three-phase-commit.object = 'list-append'

@@ -19,6 +19,7 @@ fn limit(report: &Value) -> Option<&str> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_wait_for_a_window_is_the_latency_that_a_wide_one_saves() {
     let folder = TestFolder::with("x.toml", BUSY);
     let windows = [

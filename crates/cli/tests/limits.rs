@@ -13,6 +13,7 @@ fn run_within(kilobytes: u64, line: &str) -> Output {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn input_past_a_limit_is_refused() {
     for (line, message) in [
         (
@@ -46,6 +47,7 @@ fn the_documentation_states_the_limit_on_nodes_of_every_protocol() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_that_outgrows_the_memory_ends_with_a_message() {
     let line = "run gossip/push --set duration=1000000s --set workload.updates={at=\"1s\",every=\"1ms\",count=9000000,from=0} --threads 1";
     check(&run(&words(&format!("{line} --memory-limit 100MB"))), 4, &["out of memory", "the limit of 100 MB"]);

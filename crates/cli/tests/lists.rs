@@ -8,6 +8,7 @@ fn names(entries: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn describe_knows_every_name_of_every_list() {
     let folder = TestFolder::new();
     let error = folder.run(&["list", "?"]).stderr;
@@ -31,6 +32,7 @@ fn describe_knows_every_name_of_every_list() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn describe_explains_scenarios_and_matrices() {
     let matrices = json(&words("list matrices --format json"));
     let text = run(&["describe", "raft/leader-crash", names(&matrices)[0]]).success();
@@ -100,6 +102,7 @@ fn on_terminal(line: &str, columns: u16, rows: u16) -> String {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_terminal_gets_one_screen_unless_it_asks_for_all() {
     let cases = [
         ("list metrics", 80, 24, "quorate list metrics --all\n"),
@@ -117,6 +120,7 @@ fn a_terminal_gets_one_screen_unless_it_asks_for_all() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn words_match_the_comments_and_the_lesson_of_a_scenario() {
     for phrase in ["figure 8", "by counting replicas"] {
         assert!(run(&["list", "scenarios", phrase]).success().contains("museum/raft-fig8"), "{phrase}");

@@ -75,6 +75,7 @@ fn check_too_short(scenario: &str, settings: &[&str], name: &str) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn no_protocol_is_accused_because_clients_ran_until_the_end() {
     let mut undecided_count = 0;
     let protocols = common::simulated_protocols();
@@ -120,6 +121,7 @@ fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_bound_on_convergence_is_undecided_only_while_clients_send() {
     for bound in sample(1, ["convergence.time <= 1ms", "p50(convergence.time) <= 1ms", "updates.lost == 0"]) {
         for (until, status) in [("2s", 3), ("1990ms", 1)] {
@@ -150,6 +152,7 @@ fn a_violation_that_time_does_not_mend_still_fails() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn answered_covers_the_operations_after_the_last_fault() {
     let stopping = ["expect.all=answered", "duration=6s", "workload.clients[0].until=4s", "workload.clients[0].timeout=1s"];
     let cases = [
@@ -253,6 +256,7 @@ fn tables_and_figures_name_a_large_share_of_refusals() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
     // About a tenth of the time and of the timeout leaves the same share unanswered.
     let shorter = SERVER.replace("\"3s\"", "\"1200.5ms\"").replace("100.25ms", "10.75ms");

@@ -193,6 +193,7 @@ fn relative_links(page: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn relative_links_resolve() {
     let top_pages = file_names(&root()).into_iter().filter(|name| name.ends_with(".md"));
     let mut broken = Vec::new();

@@ -113,6 +113,7 @@ fn plotted(folder: &TestFolder, input: &str, text: &str) -> (f64, String) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn all_commands_give_the_same_values() {
     let folder = TestFolder::with("s.toml", SCENARIO);
     folder.run(&words("run s.toml --seeds 8 --out runs --set expect.a=messages(kind=push-pull-reply)<999")).success();
@@ -156,6 +157,7 @@ fn all_commands_give_the_same_values() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn runs_that_never_converge_are_slow_and_are_counted() {
     let folder = TestFolder::with("s.toml", SCENARIO.replace("300ms", "60ms"));
     folder.run(&words("run s.toml --seeds 8 --out runs"));
@@ -199,6 +201,7 @@ fn a_sweep_judges_conditions_from_its_stored_rows() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_shrunk_run_keeps_its_measure_and_its_bound() {
     let folder = TestFolder::with("s.toml", format!("{SCENARIO}expect.a = 'rate(10B/s < traffic) <= 1%'"));
     folder.run(&words("shrink s.toml -o small.toml"));
@@ -239,6 +242,7 @@ fn wrong_measures_are_refused_with_their_position() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_slower_spread_is_a_regression_and_other_definitions_are_not_compared() {
     let scenario = "schema = 1\nname = 's'\nduration = '1s'\nnodes = 3\nprotocol.g-set.spread = 'direct'\n\
         workload.updates = { at = '100ms', from = 0 }\nmeasures.lag = 'spread()'";

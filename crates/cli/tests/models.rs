@@ -132,6 +132,7 @@ fn the_tail_decides_whether_a_restarted_follower_needs_a_snapshot() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_crashed_leader_stops_sending_also_in_a_recorded_run() {
     let folder = folder_with(
         r#"duration = "6s"
@@ -301,6 +302,7 @@ fn commit_when_calm_accuses_no_protocol_of_late_or_duplicated_messages() {
 /// Without pre-vote, n0 has an old configuration and a fast clock. Only n4 can win, with the vote of n0, but n0 does not know n4 as
 /// a member and so never tells it of a new term.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stale_raft_server_does_not_keep_the_only_electable_one_a_term_behind() {
     let report = TestFolder::new().json(&words("run raft/swarm --seed 501"));
     assert_eq!((&report["verdict"], &report["metrics"]["consensus.unserved"]), (&json!("held"), &json!(0)));

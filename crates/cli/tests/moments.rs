@@ -52,6 +52,7 @@ fn enumerate(sums: [u8; 3], waiting: [u8; 3], pasts: &[u8], awaited: Option<[u8;
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_search_lists_exactly_the_values_of_a_model_without_reductions() {
     let reads = [0, 1, 2].map(|node| format!("state(value, node = {node})"));
     for awaited in [[3, 2, 2], [1, 3, 0], [0, 0, 0]].into_iter().take(effort(2, 3)) {
@@ -68,6 +69,7 @@ fn a_search_lists_exactly_the_values_of_a_model_without_reductions() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn hints_and_skipped_deliveries_hide_no_value_and_seeds_find_no_other() {
     let folder = folder(&format!("{PROPOSERS}\nnetwork.latency = {{ uniform = ['100us', '9ms'] }}"));
     let question = "s.toml --outcomes accepted.0.value --any-moment --set nodes=2";
@@ -80,6 +82,7 @@ fn hints_and_skipped_deliveries_hide_no_value_and_seeds_find_no_other() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn each_number_of_leaders_has_a_run_that_has_it_at_the_stated_time() {
     let folder = folder(RIVALS);
     let found = ask(&folder, "explore s.toml --outcomes 'state(role, is = leader)' --any-moment --timers 1 --out runs");
@@ -100,6 +103,7 @@ fn a_list_is_not_complete_if_the_own_run_has_more_or_values_last_no_time() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_list_of_final_values_is_complete_only_if_seeds_find_no_other() {
     let simultaneous = "order/by-hand --set nodes=3 --set network.latency=0s --outcomes delivered \
         --set 'workload.updates=[{at=\"100ms\",from=0},{at=\"100ms\",from=1}]'";

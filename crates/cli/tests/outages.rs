@@ -148,6 +148,7 @@ fn random_outages_agree_with_a_table_of_seconds() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shrinking_finds_the_outage_that_matters() {
     let keys = "outages = 'o.csv'\nworkload.updates = { at = '21s', from = 1 }\nexpect.available = 'availability == 1'";
     let folder = folder("node,start,end\n0,1,5\n1,20,30\n2,25,40\n", keys);

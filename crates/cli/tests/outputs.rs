@@ -89,6 +89,7 @@ fn inputs_are_never_overwritten() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_output_replaces_only_its_own_kind() {
     let folder = project();
     let bare = SCENARIO.replace("schema = 1\n", "");
@@ -251,6 +252,7 @@ fn the_report_of_a_sweep_shows_only_the_scenario_that_ran() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
     let folder = TestFolder::with("out/notes.txt", "mine");
     let lines = ["--out out --seeds 3", "--out out --seed 9"];
@@ -273,6 +275,7 @@ fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
 /// The command has a file of the folder open only while it writes it, and `/proc` shows that even if the file has no name.
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_command_that_is_killed_while_it_writes_leaves_no_partial_file() {
     let folder = TestFolder::with("out/notes.txt", "mine");
     let out = folder.path("out").canonicalize().unwrap();

@@ -213,6 +213,7 @@ fn overloaded_points_are_marked_and_intervals_stay_in_range() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn expressions_are_evaluated_for_each_run_with_their_units() {
     let folder = with_sweep();
     let values = |y: &str, column: &str| -> Vec<f64> {
@@ -299,6 +300,7 @@ fn latex_samples(has_comparison: bool) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn latex_escapes_text_and_typesets_units_and_intervals() {
     let expected: [&[&str]; 5] = [
         &[

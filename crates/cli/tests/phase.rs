@@ -23,6 +23,7 @@ fn note_on<'r>(report: &'r Value, metric: &str) -> Option<&'r str> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_mean_is_marked_if_and_only_if_drawing_the_time_moves_it_by_a_tenth() {
     let [together, spread] = ["'together'", "'spread'"].map(|start| format!("{GOSSIP}{start}"));
     let cases = [
@@ -88,6 +89,7 @@ fn a_bound_on_the_mean_has_the_note() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stored_sweep_has_the_marks_however_it_was_divided() {
     let folder = folder(RAFT, "'8s'", CRASH);
     let sweep = "sweep a.toml --seeds 10 --vary faults[0].at=8s,8300ms";

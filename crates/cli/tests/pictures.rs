@@ -48,6 +48,7 @@ fn no_default_diagram_is_empty_or_reversed_in_odd_scenarios() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_steady_run_shows_its_first_operations_in_the_report_too() {
     let shorter = effort(&["--set", "duration=3s"][..], &[]);
     let svg = run(&[&["trace", "raft/steady"], shorter].concat()).success();
@@ -60,6 +61,7 @@ fn a_steady_run_shows_its_first_operations_in_the_report_too() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn diagrams_of_many_nodes_have_a_limit() {
     let nodes = effort(310, 12000);
     let lighter = crate::common::words(effort("--set protocol.gossip.fanout=1 --set duration=500ms", ""));

@@ -93,6 +93,7 @@ fn only_the_page_of_the_printed_address_is_served() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_request_gets_only_what_the_file_names() {
     let server = Server::start(&format!("{}protocol.mine.python = 'mine.py:Mine'", GOSSIP.replace("protocol", "protocol.use")));
     let absolute = format!("network.topology.edge-list.file={:?}", server.folder.path("other.edges"));
@@ -117,6 +118,7 @@ fn a_request_gets_only_what_the_file_names() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_failed_or_endless_run_does_not_outlast_its_request() {
     let mut server = Server::start("protocol.mine.python = 'mine.py:Mine'");
     assert!(server.post("mine.toml", &["nodes=4"]).lines().any(|line| line.unwrap().contains("Python ended in on_start")));

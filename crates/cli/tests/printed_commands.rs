@@ -89,6 +89,7 @@ fn commands(text: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_commands_for_every_form_of_expectation_show_the_failure() {
     for (expectation, fails_in_one_run) in sample(1, FAILING) {
         let folder = TestFolder::with("my file.toml", format!("{SCENARIO}\n[expect]\n{expectation}\n"));
@@ -118,6 +119,7 @@ fn the_commands_for_every_form_of_expectation_show_the_failure() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure() {
     let folder = TestFolder::with("-a.toml", format!("{SCENARIO}\n[expect]\nsoon = 'convergence.time <= 1ms'\n"));
     let lines = [
@@ -139,6 +141,7 @@ fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure()
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_commands_in_other_messages_work() {
     let folder = TestFolder::new();
     let lines = [

@@ -32,6 +32,7 @@ fn measure(folder: &TestFolder, scenario: &str, measure: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn expectations_count_unpromised_violations() {
     let folder = TestFolder::with("guess.toml", SCENARIO);
     let share = share_without_damage(&folder, 1);

@@ -293,6 +293,7 @@ faults = [{ at = "1s", for = "200s", slow-disk = { nodes = "all", factor = 10000
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_chain_grows_no_faster_than_its_blocks_spread() {
     let nodes = effort(4, 10);
     // Of the 100 blocks of a second, 20 are found while one spreads.

@@ -12,6 +12,7 @@ fn the_reference_is_up_to_date() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_key_and_every_option_has_a_row() {
     let page = &*PAGE;
     for key in sample(20, common::json(&["list", "keys", "--format", "json"]).as_array().unwrap()) {

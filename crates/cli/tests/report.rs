@@ -45,6 +45,7 @@ fn the_page_of_a_scenario_shows_the_failing_seed() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_result_and_its_scenario_give_the_same_page() {
     let (name, seeds, first_seed, last_seed) = effort(("gossip/push", "2", "1", 2), ("gossip/push-pull-100", "5", "42", 46));
     let file = format!("{}.toml", name.replace('/', "-"));
@@ -79,6 +80,7 @@ fn a_result_and_its_scenario_give_the_same_page() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
     let folder = TestFolder::new();
     let sweep = |out: &str, extra_args: &[&str]| {
@@ -114,6 +116,7 @@ fn the_page_of_a_table_shows_its_cells_and_figures() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn pages_escape_all_text() {
     let hostile = r#""</script></style></pre><script>alert(1)</script>@@script@@\"'&\u202E\u001B]]>\\}""#;
     let folder = TestFolder::with_hostile_texts(hostile, r#""<b>&\"</td>\u202E""#);

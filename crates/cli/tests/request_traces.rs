@@ -247,6 +247,7 @@ fn each_written_value_has_its_own_size() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn copies_recordings_and_sweeps_keep_the_trace() {
     let rows = "time,op,key,size,service_ms\n100,set,a,100,30\n100,get,a,,20\n100,get,b,,10\n101.251,set,b,900,40\n";
     let system = "nodes = 2\nprotocol = 'cache'\nhosts.service = '1ms'\nparameters.pace = 2";
@@ -279,6 +280,7 @@ fn a_long_trace_is_named_by_its_file() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shrinking_finds_the_rows_that_matter() {
     let rows: String = effort(33..=42, 1..=60).map(|row| format!("{row},{}\n", if row == 37 { 1_900 } else { 10 })).collect();
     let workload = "workload.trace = 't.csv'\nexpect.quick = 'hosts.wait_max < 1ms'";

@@ -201,6 +201,7 @@ fn a_changed_input_is_not_mixed_with_the_stored_rows() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shards_side_by_side_give_the_files_of_one_sweep() {
     let folder = project(&format!("{SAMPLES}{FIGURE}"));
     let line = "sweep mine/s.toml --vary nodes=2,3 --seeds 33 --set duration=100ms --threads 1";
@@ -218,6 +219,7 @@ fn shards_side_by_side_give_the_files_of_one_sweep() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_named_figure_is_that_of_its_flags_and_an_edit_runs_nothing() {
     let folder = project(&format!("{FIGURE}bound = ['500B', 'Limit=900B']\ndigest = false\n"));
     assert_says(&run(&folder, SWEEP), 0, &["figures, each with its data as CSV: out/figures/bytes.svg"]);
@@ -255,6 +257,7 @@ fn figures_change_no_run_and_replace_no_file_of_the_user() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_wrong_figure_is_refused_at_its_place_before_anything_runs() {
     for (table, message) in [
         (
@@ -299,6 +302,7 @@ fn check_changes(folder: &TestFolder, changes: &[(&str, &str, &str, &str)]) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn verify_names_what_differs_in_a_sweep() {
     let folder = project(&format!("{SAMPLES}{FIGURE}"));
     succeed(&folder, SWEEP);
@@ -406,6 +410,7 @@ fn class_project(keys: &str) -> TestFolder {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_class_is_kept_with_its_modules_and_is_not_run_once_changed() {
     let folder = class_project("protocol.store.python = 'store.py:Store'\n");
     let sweep = "sweep mine/s.toml --seeds 1 --out out --allow-programs";

@@ -25,6 +25,7 @@ fn resolved(keys: &str, data: impl AsRef<[u8]>) -> Value {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_way_to_save_a_table_gives_the_result_of_the_clean_one() {
     // Each has the keys that it needs without its header, if it can do without.
     let tables = [

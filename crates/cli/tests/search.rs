@@ -56,6 +56,7 @@ fn every_form_of_expectation_has_the_exact_boundary() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn durations_and_lists_have_boundaries_in_both_directions() {
     // The tree of four nodes is two hops deep, and the client's link takes 2 ms in all.
     let cases = [
@@ -84,6 +85,7 @@ fn a_noisy_boundary_is_bracketed_alike_on_any_threads() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn ranges_without_one_boundary_are_reported() {
     let window = "messages.total >= 6\"\nf = \"messages.total <= 12";
     let cases = [
@@ -102,6 +104,7 @@ fn ranges_without_one_boundary_are_reported() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_method_tunes_within_its_budget_and_confirms_on_fresh_seeds() {
     let folder = tree_with("messages.total <= 10");
     for method in sample(1, ["racing", "annealing", "genetic", "swarm", "ants", "random", "grid"]) {

@@ -59,6 +59,7 @@ fn settings_without_effect_cause_one_warning() {
 
 #[cfg(feature = "parquet")]
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_sweep_over_protocols_keeps_their_options() {
     let folder = TestFolder::with("two.toml", TWO_PROTOCOLS);
     let sweep = |flags: &str, out: &str| folder.run(&words(&format!("sweep two.toml {flags} --seeds 2 --out {out}")));

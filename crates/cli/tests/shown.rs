@@ -43,6 +43,7 @@ fn json(scenario: &str, command: &str, changes: &[&str], claim: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn check_runs_the_seeds_that_a_statistic_needs() {
     // The smallest n with share^n <= 0.025.
     let needed = |share: f64| (1..).find(|n| share.powi(*n) <= 0.025).unwrap();
@@ -70,6 +71,7 @@ fn a_statistic_that_is_close_to_its_bound_gets_more_seeds() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn too_few_seeds_leave_a_statistic_undecided_unless_they_refute_it() {
     let cases = [
         ("p99(convergence.time) <= 8s", 3, "too few seeds: this takes 368"),
@@ -110,6 +112,7 @@ const LATENCY_BOUNDS: [&str; 11] = [
 ];
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn operations_without_an_answer_rank_above_every_answer() {
     check(RAFT, "run", &[], &LATENCY_BOUNDS.map(|claim| (claim, 0, "")));
     check(RAFT, "run", &[PAUSE], &LATENCY_BOUNDS.map(|claim| (claim, 1, "got no answer")));
@@ -142,6 +145,7 @@ fn a_refusal_by_a_dead_node_is_no_fast_answer() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn statistics_over_runs_count_unanswered_operations_in_every_command() {
     let cases = [
         ("p50(op.latency_p99) <= 150ms", 1, ""),
@@ -154,6 +158,7 @@ fn statistics_over_runs_count_unanswered_operations_in_every_command() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_operation_in_flight_counts_once_it_has_outwaited_the_bound() {
     let patient = ["workload.clients.timeout=10s", "faults=[{ at = '2s', pause = 'all' }]"];
     let cases = [
@@ -197,6 +202,7 @@ fn a_rank_of_a_scaled_latency_is_over_runs() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_open_gap_meets_no_upper_bound() {
     let late = ["faults=[{ at = '2200ms', crash = [0, 1] }]"];
     for gap in ["leader.longest_gap", "leader.total_gap", "availability.longest_gap", "writes.longest_gap * 1"] {

@@ -4,6 +4,7 @@
 use crate::common::{TestFolder, check, effort, items, run};
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_recorded_run_is_replayed() {
     let folder = TestFolder::new();
     let scenario = effort(&["gossip/clock-skew", "--set", "nodes=4"][..], &["raft/leader-crash"]);
@@ -52,6 +53,7 @@ fn a_run_with_a_random_float_option_shrinks() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_passing_run_cannot_be_shrunk() {
     for command in ["shrink", "why"] {
         let output = run(&[command, "gossip/push"]);

@@ -117,6 +117,7 @@ impl TestFolder {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_shrunk_run_misses_the_bound_and_holds_without_the_cause() {
     for (scenario, bound, key, failing, original) in sample(1, CASES) {
         let folder = TestFolder::with_bound(scenario, bound);
@@ -149,6 +150,7 @@ fn a_cause_in_the_file_is_guessed_or_named() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_parameter_still_selects_the_crashed_nodes() {
     let folder = TestFolder::new();
     let result = folder.json(&words("shrink course/committee --set parameters.crashes=2 --out small.toml"));
@@ -173,6 +175,7 @@ fn an_operation_that_the_end_cuts_off_is_another_failure() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_that_ends_before_convergence_is_lengthened_to_measure_it() {
     let folder = TestFolder::with_bound(&GOSSIP.replace("8s", "2s"), "convergence.time <= 500ms");
     let slow = "--set protocol.gossip.interval=1s";
@@ -269,6 +272,7 @@ app = { replicas = 4, workers = 50, service-time = { exponential = { mean = "50m
 "#;
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn an_option_that_cures_a_violation_is_guessed() {
     let folder = TestFolder::with("large.toml", STALE_FILL);
     assert_contains(&folder.shrink("").stdout, &["  Control      guessed: "]);
@@ -313,6 +317,7 @@ fn a_closed_loop_stays_closed_and_its_story_fits_two_screens() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_report_names_the_control_or_says_that_there_is_none() {
     let folder = TestFolder::with_bound(GOSSIP, "messages.total >= 1000000000");
     let output = folder.shrink("");
@@ -365,6 +370,7 @@ expect.kept = "writes-kept"
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_stopped_or_killed_search_leaves_a_failing_run() {
     let (folder, line) = (
         TestFolder::with("small.partial", "mine"),

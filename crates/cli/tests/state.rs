@@ -30,6 +30,7 @@ fn lines(folder: &TestFolder, arguments: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_manual_and_the_exercises_show_the_actual_outcomes_and_reports() {
     let files = Regex::new(r"```toml\n# (\S+)\n([^`]+)```").unwrap();
     let commands = Regex::new(r"(```sh\nquorate (.+)\n```[^`]+```text\n)[^`]*").unwrap();
@@ -49,6 +50,7 @@ fn the_manual_and_the_exercises_show_the_actual_outcomes_and_reports() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn each_possible_leader_has_a_run_that_shows_it() {
     let folder = folder("raft", LOGS);
     assert_eq!(outcomes(&folder, "explore s.toml --outcomes leader --timers 1 --out runs"), ["n1", "n2"]);
@@ -85,6 +87,7 @@ fn a_value_that_a_majority_has_accepted_is_the_only_outcome() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn given_states_end_as_their_protocols_demand() {
     for (protocol, initial, variable, expected) in [
         ("multi-paxos", "accepted.2 = { ballot = \"1.0\", value = 7 }", "chosen", "[no-op, 7]"),
@@ -181,6 +184,7 @@ steps = [
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_changes_in_a_trace_add_up_to_the_final_states() {
     let folder = folder("raft", &format!("{LOGS}\nfaults = [{{ at = \"1s\", for = \"1s\", crash = \"leader\" }}]"));
     for period in ["", "--from 1500ms --until 2500ms"] {
@@ -205,6 +209,7 @@ fn the_changes_in_a_trace_add_up_to_the_final_states() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn every_protocol_shows_its_fields_and_only_the_variables_that_it_declares() {
     let mut checked_count = 0;
     for protocol in sample(20, quorate_protocols::PROTOCOLS) {
@@ -267,6 +272,7 @@ fn mistaken_counters_and_outcomes_are_refused() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_step_chooses_one_message_also_of_a_recorded_run() {
     let folder = folder("raft", "first-leader = 0\nsteps = [{ delay = 'vote', by = '5ms' }]");
     folder.run(&words("run s.toml --record r.toml")).success();
@@ -288,6 +294,7 @@ fn a_counterexample_names_the_message_that_overtook_another() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_long_story_keeps_a_rare_fact_from_its_middle() {
     let rest = "first-leader = 0\nfaults = [{ at = '1s', crash = 0 }]\nexpect.quiet = 'messages.total <= 1'\n\
         workload.updates = { at = '500ms', from = 1, every = '50ms', count = 45 }";

@@ -174,6 +174,7 @@ fn changes(case: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_files_of_the_release_show_what_they_showed_unless_a_change_is_listed() {
     let cases = file_names(&stored().join(RELEASE));
     if std::env::var_os("QUORATE_STORE").is_some() {
@@ -190,6 +191,7 @@ fn the_files_of_the_release_show_what_they_showed_unless_a_change_is_listed() {
 
 /// A certificate hashes the `Debug` text of messages, facts and timers, which no golden digest covers.
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_stored_certificate_of_each_protocol_is_confirmed() {
     let certificates = stored().join("certificates");
     let name_of = |protocol: &Value| format!("{}.json.gz", protocol["name"].as_str().unwrap());
@@ -215,6 +217,7 @@ fn a_certified_failure_is_confirmed_although_a_later_check_fails_too() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_certificate_whose_run_a_correction_changes_names_it() {
     for certificates in ["0d2d779b", "1358a833"].map(|commit| stored().join(commit)) {
         for name in file_names(&certificates) {

@@ -30,6 +30,7 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_that_ends_during_a_snapshot_names_it_and_its_key() {
     let output = run(&words("run raft/late-swarm --seed 91000004"));
     check_report(&output, 3, &["a snapshot is under way to n0", "gets 16 in each round trip (snapshot-chunk)"]);

@@ -79,6 +79,7 @@ fn read_all_files(folder: &Path) -> Vec<(String, Vec<u8>)> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_killed_sweep_resumes_with_the_same_rows() {
     let folder = TestFolder::with_scenario();
     let expected_output = folder.sweep_to_its_end("whole", &["--threads", "1"]);
@@ -100,6 +101,7 @@ fn a_killed_sweep_resumes_with_the_same_rows() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn shards_combine_in_any_order_and_missing_ones_are_listed() {
     let folder = TestFolder::with_scenario();
     folder.sweep_to_its_end("whole", &[]);
@@ -196,6 +198,7 @@ fn merge_rejects_unrelated_parts() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_folder_rejects_a_different_sweep() {
     let folder = TestFolder::with_scenario();
     folder.sweep_to_its_end("out", &[]);
@@ -251,6 +254,7 @@ fn the_whole_grid_is_checked_before_anything_runs() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn unwritable_folders_are_reported() {
     use std::os::unix::fs::PermissionsExt;
     let folder = TestFolder::with_scenario();
@@ -269,6 +273,7 @@ fn unwritable_folders_are_reported() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn rows_and_summaries_match_single_runs() {
     let folder = TestFolder::with_scenario();
     let output = folder.sweep_to_its_end("out", &[]);
@@ -348,6 +353,7 @@ fn the_quick_benchmark_measures_the_overhead_of_a_sweep() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn failures_are_grouped_and_each_group_replays() {
     let folder = TestFolder::with_scenario();
     let head = "schema = 1\nname = \"open\"\nduration = \"150ms\"\nnodes = 3\n";

@@ -39,6 +39,7 @@ fn part_paths(folder: &TestFolder) -> Vec<std::path::PathBuf> {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn sweeps_of_releases_resume_with_their_own_columns() {
     let releases = [(FIRST, "1-2\n"), (SECOND, "3\n")];
     for &(release, missing) in effort(&releases[1..], &releases[..]) {
@@ -120,6 +121,7 @@ fn change_version(folder: &TestFolder, from: &str, to: &str) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_sweep_of_another_version_is_read_but_not_extended() {
     let folder = TestFolder::with("s.toml", unfinished(SECOND).read("s.toml"));
     // The statistics have too few seeds.

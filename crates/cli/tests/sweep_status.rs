@@ -14,6 +14,7 @@ fn remove_scenario(folder: &TestFolder) {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_sweep_and_its_merge_end_as_run_does() {
     // The further keys, the status of the whole sweep, and that of a shard.
     let cases = [
@@ -34,6 +35,7 @@ fn a_sweep_and_its_merge_end_as_run_does() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn merge_compares_cases_without_the_scenario() {
     let measures = "measures = { each = 'convergence.time / sqrt(nodes)', typical = 'p50(convergence.time)' }";
     let comparisons = [

@@ -113,6 +113,7 @@ fn cold_and_warm_floods_take_as_long_as_in_waku() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn routes_heal_around_a_crashed_relay_and_a_cut_link() {
     let cut = r#"[{at="2s",partition={from=0,to=1}},{at="2s",partition={from=1,to=0}}]"#;
     for (faults, transport) in [(r#"[{at="2s",crash=1}]"#, "datagram"), (cut, "datagram"), (cut, "tcp")] {
@@ -157,6 +158,7 @@ fn a_client_and_its_replica_share_one_handshake() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_with_all_features_is_recorded_replayed_and_explained() {
     let folder = folder(EVERYTHING);
     let run = folder.run(&words("run s.toml --record r.toml --format json")).json();

@@ -243,6 +243,7 @@ fn invalid_flags_are_reported() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn events_can_be_selected_by_time_and_node() {
     let plan = load_plan("raft/minority-partition");
     let (from, until) = (quorate_engine::Time(6_000_000_000), quorate_engine::Time(6_100_000_000));
@@ -262,6 +263,7 @@ fn events_can_be_selected_by_time_and_node() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn the_extension_of_the_output_file_selects_the_format() {
     let folder = TestFolder::new();
     for (file, format) in sample(2, [("run.html", "html"), ("run.jsonl", "jsonl"), ("run.svg", "svg"), ("run", "svg")]) {

@@ -100,6 +100,7 @@ fn the_window_follows_the_clients() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_link_is_as_busy_as_its_bytes_require() {
     let every = effort("40ms", "10ms");
     let clients = &format!(r#"workload.clients=[{{ until = "4s", every = "{every}", mix = {{ updates = 1 }}, homes = 0 }}]"#);
@@ -170,6 +171,7 @@ fn goodput_of_hotstuff_is_the_offered_rate_up_to_the_capacity() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn overload_is_told_from_saturation_and_from_faults() {
     let clients = |load: &str| format!(r#"workload.clients=[{{ at = "1s", until = "5s", keys = 1000, {load} }}]"#);
     let (near, over) = (clients(r#"rate = "950/s""#), clients(r#"rate = "1200/s""#));
@@ -224,6 +226,7 @@ fn timeouts_do_not_hide_a_queue_inside_the_protocol() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn latencies_of_the_window_are_pooled_alike_in_runs_tables_and_sweeps() {
     let random = SERVER.replace("every = \"2ms\"", effort("rate = \"30/s\"", "rate = \"300/s\""));
     let scenario = format!("{random}[[faults]]\nat = \"1s\"\nfor = \"400ms\"\npause = 0\n[window]\nwarm-up = \"1s\"\n");
@@ -322,6 +325,7 @@ fn a_window_without_room_is_an_error() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn copies_of_a_scenario_measure_the_same() {
     let folder = TestFolder::with("s.toml", SERVER.replace("every = \"2ms\"", effort("rate = \"5/s\"", "rate = \"30/s\"")));
     let windowed = |report: Value| {

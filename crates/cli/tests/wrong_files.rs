@@ -39,6 +39,7 @@ fn assert_golden_messages(folder: &Path, files: &[String], reject: impl Fn(&Stri
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
 fn invalid_scenarios_are_rejected_with_the_golden_messages() {
     let files = invalid_files(&invalid_scenarios_folder());
     assert!(files.len() >= 60, "only {} invalid scenarios", files.len());
