@@ -179,6 +179,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: only the largest tables reach the end of the page"]
     fn the_largest_tables_fit_a_page() {
         for plots in
             [vec![table(48, 5)], vec![table(60, 6)], vec![table(120, 1); 6], vec![table(3, 4), table(40, 4), table(7, 4)]]

@@ -1,7 +1,5 @@
 //! Tests quorum rounds on the engine. Node `i` answers `10 * i` ms after a request, so the answers arrive in the order of the nodes.
 
-extern crate quorate_harness as quorate;
-
 use quorate::prelude::*;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::latency::Distribution;

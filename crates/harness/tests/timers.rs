@@ -1,7 +1,5 @@
 //! Tests the shared timers on the engine. A node answers its one request with the times, in ms, at which its timers fired.
 
-extern crate quorate_harness as quorate;
-
 use quorate::deadlines::TimerQueue;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;

@@ -108,12 +108,12 @@ fn reports_have_no_contradictions() {
         }
     };
     let seed_count = effort(1, 3);
-    for protocol in sample(3, protocols()) {
+    for protocol in sample(1, protocols()) {
         let name = pick_scenario(protocol);
         check(name, "right", seed_count);
         sample(1, protocol.variants).iter().for_each(|variant| check(name, variant.name, 1));
     }
-    REGRESSION_SCENARIOS.iter().for_each(|name| check(name, "right", seed_count));
+    sample(1, REGRESSION_SCENARIOS).into_iter().for_each(|name| check(name, "right", seed_count));
     check("crdt/alice-and-bob.toml", "orset-no-tombstone", seed_count);
     assert!(problems.is_empty(), "{problems}");
 }

@@ -101,6 +101,7 @@ fn nodes_that_a_full_disk_stopped_are_named() {
 }
 
 #[test]
+#[ignore = "slow: needs two runs in which nine candidates compete throughout"]
 fn reports_of_many_seeds_name_duelling_candidates() {
     let plan = plan("raft", 2, &["nodes=9", "network.latency=70ms", "election-max=160ms"]);
     let runs = [1, 2].map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap());

@@ -1,7 +1,7 @@
 //! Tests `[disks]`: parsing, metrics and reports.
 
 use crate::common::{assert_round_trips, parse_valid};
-use quorate_effort::effort;
+use quorate_effort::{effort, sample};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::DiskGroup;
@@ -80,7 +80,7 @@ fn reports_without_disks_do_not_mention_them() {
 
 #[test]
 fn a_write_can_survive_a_crash_without_an_acknowledgement() {
-    for protocol in ["gossip", "g-counter"] {
+    for protocol in sample(1, ["gossip", "g-counter"]) {
         let plan = parse_valid(format!(
             "schema = 1\nname = \"x\"\nduration = \"60s\"\nnodes = 3\n[protocol.{protocol}]\ninterval = \"3s\"\n[disks]\nsync = \"2ms\"\n\
              [workload.updates]\nat = \"1s\"\nfrom = 0\ncount = 6\nevery = \"1s\"\n\

@@ -1,6 +1,7 @@
 //! Tests bounds that use a key which seeds draw.
 
 use crate::common::{parse_scenario, parse_valid, parse_with_files};
+use quorate_effort::sample;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::{StoppingRule, VerdictStatus};
 use quorate_scenario::text::Files;
@@ -24,14 +25,15 @@ fn scenario(draw: &str, expectation: &str) -> String {
 #[test]
 fn each_seed_is_judged_by_its_own_bound() {
     const NODES: &str = "only = [], among.nodes = [3, 7]";
-    for (draw, condition, expectation) in [
+    let cases = [
         ("only = ['nodes']", "cost.messages <= nodes + 2", "cost.messages <= nodes + 2"),
         (NODES, "cost.messages <= 2 * quorum + 2", "2 * quorum + 2 >= max(cost.messages)"),
         (NODES, "cost.messages <= nodes + 3", "rate(cost.messages <= nodes + 3) >= 100%"),
         ("only = [], among.batch = [1]", "cost.messages <= batch", "cost.messages <= batch"),
         ("only = [], among.network.latency = ['5ms']", "rtt >= 5ms + 0 * op.latency", "rtt >= 5ms + 0 * op.latency"),
         ("only = [], among.duration = ['400ms']", "op.latency <= duration - 400ms", "op.latency <= duration - 400ms"),
-    ] {
+    ];
+    for (draw, condition, expectation) in sample(1, cases) {
         let plan = parse_valid(scenario(draw, expectation));
         let runs = Vec::from_iter((1..=12).map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap()));
         // The oracle is the scenario of one seed, which draws nothing.

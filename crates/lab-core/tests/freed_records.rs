@@ -2,7 +2,7 @@
 
 use crate::common::parse_valid;
 use crate::draw::try_parse;
-use quorate_effort::effort;
+use quorate_effort::{effort, sample};
 use quorate_engine::disk::Retention;
 use quorate_harness::objects::register::{Register, Request, Response};
 use quorate_harness::prelude::*;
@@ -132,7 +132,7 @@ fn the_recording_of_a_swarm_withholds_the_same_records() {
 
 #[test]
 fn the_built_in_protocols_recover_the_same_without_their_freed_records() {
-    for options in ["raft.snapshot-every = 4", "multi-paxos.snapshot-every = 4", "pbft.checkpoint-every = 4"] {
+    for options in sample(1, ["raft.snapshot-every = 4", "multi-paxos.snapshot-every = 4", "pbft.checkpoint-every = 4"]) {
         let plan = |withholds: bool| {
             parse_valid(format!(
                 "schema = 2\nname = 'x'\nduration = '3s'\nnodes = 4\nprotocol.{options}\nwithhold-freed = {withholds}

@@ -4,7 +4,7 @@
 //! survives only if two fifths of the total load is at most 200 requests per second.
 
 use crate::common::parse_scenario;
-use quorate_effort::{effort, sample};
+use quorate_effort::{effort, is_thorough, sample};
 use quorate_run::run::{Verify, run_seed};
 
 const SCENARIO: &str = include_str!("../../../scenarios/world/overload.toml");
@@ -21,6 +21,7 @@ fn crashes_and_availability(rate: u32, seed: u64, flags: &[&str]) -> (f64, f64) 
 }
 
 #[test]
+#[ignore = "slow: the cascade takes thousands of requests on each side of the threshold"]
 fn servers_crash_if_and_only_if_they_cannot_handle_twice_their_load() {
     for seed in 1..=effort(1, 3) {
         for rate in sample(2, [200, 300, 400, 440, 560, 600, 700, 800]) {
@@ -38,9 +39,11 @@ fn servers_that_shed_load_do_not_crash() {
         let (crashed, availability) = crashes_and_availability(rate, 1, &[]);
         assert!(crashed == 0.0 && availability > 0.99, "{rate}/s: {crashed} crashed, availability {availability}");
     }
-    // This load exceeds the capacity of all five servers together. They drop requests, but none crashes.
-    let (crashed, availability) = crashes_and_availability(1_500, 1, &[]);
-    assert!(crashed == 0.0 && availability > 0.4, "{crashed} crashed, availability {availability}");
+    if is_thorough() {
+        // This load exceeds the capacity of all five servers together. They drop requests, but none crashes.
+        let (crashed, availability) = crashes_and_availability(1_500, 1, &[]);
+        assert!(crashed == 0.0 && availability > 0.4, "{crashed} crashed, availability {availability}");
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests how text and JSON reports show faults, and the availability on each side of a partition.
 
 use crate::common::{parse_scenario, parse_valid};
+use quorate_effort::effort;
 use quorate_harness::judge::verdict::WORDING;
 use quorate_run::report::text::Style;
 use quorate_run::run::{RunSummary, Verify, run_seed};
@@ -200,7 +201,8 @@ fn many_faults_are_summarized_by_kind() {
 #[test]
 fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let text = include_str!("../../../scenarios/replication/primary-backup.toml");
-    let flags = ["protocol.primary-backup.mode=asynchronous", "expect={}"];
+    let fewer_clients: &[&str] = effort(&["workload.clients[0].count=2"], &[]);
+    let flags = [&["protocol.primary-backup.mode=asynchronous", "expect={}"], fewer_clients].concat();
     let plan = parse_scenario(text, &flags).unwrap_or_else(|errors| panic!("{errors}"));
     let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     let check = |name: &str| report.checks.iter().find(|check| check.name == name).unwrap().verdict.clone();

@@ -1,7 +1,7 @@
 //! Tests that a schedule (a scenario that lists every random decision of a run) reproduces that run, whatever the seed.
 
 use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_valid, scenario_paths, scenarios_folder};
-use quorate_effort::effort;
+use quorate_effort::{effort, sample};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{NodeId, NodeSet};
@@ -36,7 +36,7 @@ fn a_schedule_reproduces_the_recorded_run() {
 /// In these seeds, the preset aims at the leader of a protocol that has none, and at a node that has left for a while.
 #[test]
 fn faults_of_the_preset_without_a_victim_can_be_written_out() {
-    for (file, seed) in [("locks/lease-swarm.toml", 12), ("load/services-connections-swarm.toml", 15)] {
+    for (file, seed) in sample(1, [("locks/lease-swarm.toml", 12), ("load/services-connections-swarm.toml", 15)]) {
         let plan = load_plan(&scenarios_folder().join(file), &[]);
         let schedule = write_out(&plan, seed, ScheduleScope::Run).unwrap();
         assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest);

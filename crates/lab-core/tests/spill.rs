@@ -114,6 +114,7 @@ impl Seek for FailingFile {
 }
 
 #[test]
+#[ignore = "slow: two blocks of the file take 9,000 runs"]
 fn the_report_does_not_depend_on_the_memory_budget() {
     let plan = parse_valid(SCENARIO);
     let runs = results(&plan);
@@ -144,6 +145,7 @@ fn the_report_does_not_depend_on_the_memory_budget() {
 }
 
 #[test]
+#[ignore = "slow: one block of the file takes 4,097 runs"]
 fn a_failing_file_gives_an_error_instead_of_a_report() {
     let plan = parse_valid(SCENARIO);
     // With this many runs, the values of a metric fill one block of the file.

@@ -1,7 +1,7 @@
 //! Tests that a verdict says the same if its runs compute only the metrics that it wants.
 
 use crate::common::{load_plan, scenario_paths, scenarios_folder};
-use quorate_effort::sample;
+use quorate_effort::effort;
 use quorate_run::run::plan_runs::PlanRuns;
 use quorate_run::run::reservations::reservations;
 use quorate_run::run::run_seed_row_with;
@@ -48,7 +48,7 @@ fn each_kind_of_bound_finds_its_metrics() {
 #[test]
 fn built_in_scenarios_have_the_same_verdicts() {
     let paths = ["commit", "crdt", "order", "raft"].map(|family| scenario_paths(&scenarios_folder().join(family)));
-    for path in sample(3, paths.concat()) {
+    for path in effort(vec![scenarios_folder().join("commit/cost.toml")], paths.concat()) {
         check(&load_plan(&path, &[]));
     }
 }

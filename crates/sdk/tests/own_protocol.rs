@@ -1,9 +1,5 @@
 //! Tests the error messages for mistakes in user-defined protocols and in their scenarios.
 
-extern crate quorate_sdk as quorate;
-
-mod own_checks;
-
 use quorate::objects::register::{Register, Request, Response};
 use quorate::prelude::*;
 use quorate::{ScenarioTest, scenario};

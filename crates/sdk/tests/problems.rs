@@ -1,7 +1,5 @@
 //! A protocol in Rust that offers consensus, and is judged from outside.
 
-extern crate quorate_sdk as quorate;
-
 use quorate::prelude::*;
 use quorate::problems::{Consensus, Judge, Problem, Request, Response, Step};
 

@@ -3,23 +3,23 @@
 
 use crate::{Suite, is_thorough, scenarios};
 use quorate_harness::options::Field;
-use quorate_harness::registry::Protocol;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use std::fs;
 use std::path::Path;
 
-/// The small size runs one scenario of each protocol, and requires only a line for the others. `scripts/check-golden` runs those.
+/// The small size runs only [`Suite::quick_scenario`], and requires a line for the others. `scripts/check-golden` runs those.
 pub fn digests_of_all_scenarios_are_unchanged(suite: &Suite) {
     let mut names: Vec<&str> = suite.family.protocols.iter().flat_map(|protocol| protocol.scenarios).copied().collect();
     names.sort_unstable();
     let path = suite.folder().join("tests/golden-digests.txt");
     let golden = fs::read_to_string(&path).unwrap_or_default();
-    let representatives = Vec::from_iter(suite.family.protocols.iter().map(representative_scenario));
+    let quick_file = format!("{}.toml", suite.quick_scenario_name());
+    assert!(names.contains(&quick_file.as_str()), "{quick_file} is no scenario of the family; set `quick_scenario` to one");
     let mut digests = String::new();
     for name in names {
         let listed = golden.lines().find(|line| line.split(' ').next() == Some(name));
-        let is_run = is_thorough() || representatives.contains(&name) || (is_blessing() && !suite.slow_scenarios.contains(&name));
+        let is_run = is_thorough() || name == quick_file || (is_blessing() && !suite.slow_scenarios.contains(&name));
         if let Some(line) = listed.filter(|_| !is_run) {
             digests += &format!("{line}\n");
             continue;
@@ -31,12 +31,6 @@ pub fn digests_of_all_scenarios_are_unchanged(suite: &Suite) {
         digests += &format!("{name} {}\n", report.outcome.digest);
     }
     assert_golden(&path, &digests);
-}
-
-/// Prefers a swarm with faults, because its digest depends on the most code.
-fn representative_scenario(protocol: &Protocol) -> &'static str {
-    let swarm = protocol.scenarios.iter().find(|name| name.ends_with("swarm.toml") && !name.contains("healthy"));
-    swarm.or(protocol.scenarios.first()).unwrap_or_else(|| panic!("{} has no scenario", protocol.name))
 }
 
 /// The derives make these names from Rust identifiers, so a renamed field or variant could break users' files unnoticed.

@@ -12,21 +12,26 @@ use std::ops::RangeInclusive;
 /// The column `own` says whether the scenario runs the protocol without an override.
 const TSV_HEADER: &str = "protocol\tvariant\tscenario\tseed\town\n";
 
-/// The small size runs the first mistake of each protocol, and requires only a line for the others. `scripts/check-golden` runs those.
+/// The small size runs only the first mistake listed with [`Suite::quick_scenario`], and requires a line for the others.
+/// `scripts/check-golden` runs those.
 pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
     let path = suite.folder().join("planted.tsv");
     let golden = std::fs::read_to_string(&path).unwrap_or_default();
     let mut lines = String::from(TSV_HEADER);
+    let quick_scenario = suite.quick_scenario_name();
+    let mut run_count = 0;
     for protocol in suite.family.protocols {
-        for (index, variant) in protocol.variants.iter().enumerate() {
+        for variant in protocol.variants {
             let mistake = PlantedMistake { family: suite.family, protocol, variant };
             let listed = suite.family.planted_run(protocol.name, variant.name);
-            let is_run = is_thorough() || is_blessing() || index == 0;
+            let is_quick = run_count == 0 && listed.is_some_and(|run| run.scenario == quick_scenario);
+            let is_run = is_thorough() || is_blessing() || is_quick;
             let start = format!("{}\t{}\t", protocol.name, variant.name);
             if let Some(line) = golden.lines().find(|line| line.starts_with(&start)).filter(|_| !is_run) {
                 lines += &format!("{line}\n");
                 continue;
             }
+            run_count += 1;
             let case = format!("{} of {}", variant.name, protocol.name);
             lines += &listed.and_then(|run| mistake.first_catch(run.scenario, run.seed..=run.seed)).unwrap_or_else(|| {
                 assert!(is_blessing(), "{case} is not caught by {listed:?}; use QUORATE_BLESS=1");
@@ -35,6 +40,7 @@ pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
         }
     }
     assert_golden(&path, &lines);
+    assert!(run_count > 0 || lines == TSV_HEADER, "{quick_scenario} catches no listed mistake; change `quick_scenario`");
 }
 
 /// Each case names a swarm of the family without `-swarm`, a planted mistake, and a check that it violates within 100 seeds.

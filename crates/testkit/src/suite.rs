@@ -22,6 +22,8 @@ pub struct Suite {
     pub conditional_checks: &'static [&'static str],
     /// Scenarios that take seconds or minutes. Only the full size compares or updates their digests.
     pub slow_scenarios: &'static [&'static str],
+    /// The scenario whose digest and first listed mistake the small size runs. Set it if the default takes over half a second.
+    pub quick_scenario: Option<&'static str>,
     /// Completes options in which one choice or flag differs from the default. Returns false if the protocol then need not
     /// survive the worlds.
     pub complete_variation: fn(&mut Values) -> bool,
@@ -39,6 +41,7 @@ impl Suite {
             options_for_mistakes: &[],
             conditional_checks: &[],
             slow_scenarios: &[],
+            quick_scenario: None,
             complete_variation: |_| true,
         }
     }
@@ -91,6 +94,21 @@ impl Suite {
             }
         }
         variations
+    }
+
+    /// [`Suite::quick_scenario`] without its extension. The default is the scenario that catches the first mistake of the protocol
+    /// with the fewest scenarios, or the first scenario of a family without mistakes.
+    pub(crate) fn quick_scenario_name(&self) -> &'static str {
+        let family = self.family;
+        let first_catches = family.protocols.iter().filter_map(|protocol| {
+            let run = family.planted_run(protocol.name, protocol.variants.first()?.name)?;
+            Some((protocol.scenarios.len(), run.scenario))
+        });
+        let default = match first_catches.min() {
+            Some((_, scenario)) => scenario,
+            None => family.protocols[0].scenarios.first().copied().expect("every protocol needs a scenario"),
+        };
+        self.quick_scenario.unwrap_or(default).trim_end_matches(".toml")
     }
 
     /// The folder of the family's crate.

@@ -1,6 +1,6 @@
 //! Sends requests as the page does. `scripts/check-playground` tests the page and the WebAssembly build in a browser.
 
-use quorate_effort::sample;
+use quorate_effort::{is_thorough, sample};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -48,7 +48,7 @@ fn ask_edited(text: &str, mut fields: Value) -> Vec<Value> {
 fn a_run_has_the_golden_digest() {
     let golden =
         ["epidemic", "commit"].map(|family| read(&format!("crates/families/{family}/tests/golden-digests.txt"))).concat();
-    for scenario in ["gossip/push-pull-100", "commit/coordinator-crash"] {
+    for scenario in sample(1, ["commit/coordinator-crash", "gossip/push-pull-100"]) {
         let messages = ask(scenario, json!({}));
         assert_eq!(kinds(&messages), ["scenario", "run", "diagram"]);
         assert!(golden.contains(&format!("{scenario}.toml {}\n", messages[1]["digest"].as_str().unwrap())), "{scenario}");
@@ -163,13 +163,14 @@ fn handlers(messages: &[Value]) -> Vec<(u64, u64, &Value)> {
 fn steering_keeps_the_past_and_gives_an_ordinary_scenario() {
     let random = "[nemesis]\npreset = 'harsh'\n[[workload.clients]]\ncount = 2\nthink = '700ms'\n";
     let planned = "[[faults]]\nat = '1s'\nfor = '8s'\npartition.isolate = 4\n[[faults]]\nat = '7s'\npause = 1\n";
-    for (rest, mut intervention, note) in [
+    let cases = [
         (random, json!({ "crash": 1 }), ""),
         (random, json!({ "update": 0, "to": 1 }), ""),
         (planned, json!({ "heal": "all" }), "no longer ends by itself"),
         (planned, json!({ "crash": 1 }), "no longer possible"),
         (planned, json!({ "lose": "all", "nth": 3, "from": 0, "to": "1..4" }), "lost 1 message"),
-    ] {
+    ];
+    for (rest, mut intervention, note) in sample(1, cases) {
         intervention["at"] = "4s".into();
         let text = format!("{}{rest}", SMALL.replace("fanout = 1", "fanout = 2"));
         let steer = [intervention.to_string()];
@@ -223,13 +224,14 @@ fn check_mark(mark: &str, scenario: &str, set: &[&str], expected: &str) -> Optio
 
 #[test]
 fn a_blocked_commit_is_safe_but_makes_no_progress() {
-    for (set, expected) in [
+    let cases = [
         ("faults=[]", "held: 1 transaction is committed; 1 operation succeeded"),
         ("faults=[{at='1003ms',crash=3}]", "failed: n0, n1 and n2 are blocked and hold their locks while n3 is down"),
         ("faults=[{at='1003ms',crash='1..4'}]", "failed: n0 is blocked and holds its locks while n1, n2 and n3 are down"),
         ("faults=[{at='1003ms',crash='all'}]", "failed: every node is down"),
         ("duration=1003ms", "limited: n0, n1 and n2 are still in doubt when the run ends; 1 operation is pending"),
-    ] {
+    ];
+    for (set, expected) in sample(2, cases) {
         check_mark("progress", "commit/cost", &["n=3", set], expected);
         check_mark("safety", "commit/cost", &["n=3", set], "held");
     }
@@ -237,7 +239,7 @@ fn a_blocked_commit_is_safe_but_makes_no_progress() {
 
 #[test]
 fn progress_names_who_waits() {
-    for (set, expected, at_ms) in [
+    let cases = [
         (
             "faults=[{at='200ms',partition.isolate=2}]",
             "limited: n2 has not applied 1 update while it is cut off; 2 log entries are committed",
@@ -246,14 +248,17 @@ fn progress_names_who_waits() {
         ("faults=[{at='200ms',crash=2}]", "held: 2 log entries are committed and applied on all live nodes", 520..600),
         ("faults=[{at='200ms',crash='0..2'}]", "failed: no leader has been available since 200ms; n0 and n1 are down", 200..201),
         ("duration=530ms", "limited: n1 and n2 have not applied 1 update when the run ends", 500..521),
-    ] {
+    ];
+    for (set, expected, at_ms) in sample(1, cases) {
         assert!(at_ms.contains(&(check_mark("progress", "raft/by-hand", &[set], expected).unwrap() / 1_000_000)), "{set}");
     }
-    let cut = ["faults=[{at='50ms',partition.isolate=0}]"];
-    check_mark("progress", "paxos/by-hand", &cut, "limited: 1 operation got no result; n0 is cut off");
-    // n2 makes two of the six updates.
-    let cut = ["faults=[{at='1ms',partition.isolate=2}]"];
-    check_mark("progress", "crdt/book-cart", &cut, "limited: n0, n1 and n2 each lack at least 2 updates while n2 is cut off");
+    if is_thorough() {
+        let cut = ["faults=[{at='50ms',partition.isolate=0}]"];
+        check_mark("progress", "paxos/by-hand", &cut, "limited: 1 operation got no result; n0 is cut off");
+        // n2 makes two of the six updates.
+        let cut = ["faults=[{at='1ms',partition.isolate=2}]"];
+        check_mark("progress", "crdt/book-cart", &cut, "limited: n0, n1 and n2 each lack at least 2 updates while n2 is cut off");
+    }
 }
 
 #[test]
@@ -261,7 +266,7 @@ fn a_later_fault_is_not_taken_for_the_cause() {
     let lost_update = ("crdt/by-hand", "steps=[{lose='operations',to=2,count=1}]");
     let lost_decisions = ("commit/by-hand", "steps=[{lose='all',from=3,to=1,at='115ms'}]");
     let lost_answers = ("paxos/by-hand", "steps=[{lose='accepted'}]");
-    for ((scenario, steps), fault, expected) in [
+    let cases = [
         (lost_update, "at='510ms',crash=1", "failed: n2 lacks 1 update while n1 is down;"),
         (
             lost_update,
@@ -275,7 +280,8 @@ fn a_later_fault_is_not_taken_for_the_cause() {
         ),
         (lost_update, "at='3s',crash=1},{at='4s',for='1ms',crash=2", "failed: n2 lacks 1 update while n1 is down;"),
         (lost_answers, "at='4s',crash=2", "limited: 1 operation got no result; n2 is down, but the problem began earlier"),
-    ] {
+    ];
+    for ((scenario, steps), fault, expected) in sample(2, cases) {
         check_mark("progress", scenario, &[steps, &format!("faults=[{{{fault}}}]")], expected);
     }
 }
@@ -289,7 +295,9 @@ fn safety_has_its_reason_and_its_moment() {
         "failed: atomic-agreement is violated: at 6.003s",
     );
     assert_eq!(at, Some(6_003_000_000));
-    check_mark("safety", "order/mutex-handover", &["faults=[{at='1ms',partition.isolate=1}]"], "not-judged");
+    if is_thorough() {
+        check_mark("safety", "order/mutex-handover", &["faults=[{at='1ms',partition.isolate=1}]"], "not-judged");
+    }
 }
 
 #[test]
@@ -301,10 +309,11 @@ fn a_commit_that_has_recovered_is_not_stuck() {
 
 #[test]
 fn a_violation_is_where_its_evidence_says() {
-    for (scenario, set, check, (unit, nanos)) in [
+    let cases = [
         ("commit/partition", "variant=unilateral-abort", "atomic-agreement", ("s", 1e9)),
         ("museum/cache-stampede", "variant=stampede", "one-fetch", ("ms", 1e6)),
-    ] {
+    ];
+    for (scenario, set, check, (unit, nanos)) in sample(1, cases) {
         let messages = ask(scenario, json!({ "set": [set], "seed": "1" }));
         let (safety, first) = (&messages[1]["synopsis"]["safety"], &messages[2]["run"]["violations"][0]);
         assert_eq!((&first["check"], &first["at"]), (&json!(check), &safety["at"]));
@@ -319,12 +328,13 @@ fn a_saved_file_keeps_its_comments_and_needs_no_flags() {
         "{}[expect]\nfew = 'messages.total <= 1 if unchanged'\n# Mine.\n",
         SMALL.replace("nodes = 5", "nodes = 5 # Few.")
     );
-    for (set, keeps_comments) in [
-        (&[][..], true),
-        (&["nodes=7", "network.loss=0.1", "duration=8s", "protocol.gossip.fanout=2"], true),
-        (&["network.latency={uniform=['1ms','9ms']}"], true),
+    let cases = [
+        (&["nodes=7", "network.loss=0.1", "duration=8s", "protocol.gossip.fanout=2"][..], true),
+        (&[], true),
         (&["fanout=2"], false),
-    ] {
+        (&["network.latency={uniform=['1ms','9ms']}"], true),
+    ];
+    for (set, keeps_comments) in sample(2, cases) {
         let shown = &ask_edited(&text, json!({ "set": set, "seed": "7" }))[1];
         let file = ask_edited(&text, json!({ "set": set, "seed": "7", "part": "file" }));
         let file = file[0]["content"].as_str().unwrap();

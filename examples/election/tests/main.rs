@@ -56,6 +56,7 @@ fn the_reference_quotes_this_program() {
 }
 
 #[test]
+#[ignore = "slow: shrinking and explaining repeat the run many times"]
 fn a_panic_is_traced_shrunk_explained_and_explored() {
     let small = Path::new(env!("CARGO_TARGET_TMPDIR")).join("election-search.toml");
     let search = "schema = 2\nname = 'search'\nduration = '2s'\nnodes = 3\nprotocol = 'election'\nexplore.timers = 1";

@@ -2,7 +2,7 @@
 
 use crate::{execute, json_of, output_of};
 use quorate::serde_json::{Value, json};
-use quorate_effort::effort;
+use quorate_effort::{effort, sample};
 
 const SHORT: &str = "scenario.toml --set duration=300ms";
 const OPTION: &str = "--set protocol.load-balancer";
@@ -19,7 +19,7 @@ fn metric(arguments: &str, name: &str) -> Value {
 #[test]
 fn every_subcommand_knows_the_options_and_metrics() {
     let _ = std::fs::remove_dir_all(format!("{}/shares", env!("CARGO_TARGET_TMPDIR")));
-    for (line, expected) in [
+    let cases = [
         ("describe load-balancer", "Takes number, 0 to 1. Default: 1.0."),
         ("describe report-every", r#"{ uniform = ["500ms", "1.5s"] }"#),
         ("describe job.time_p99", "99th percentile"),
@@ -30,7 +30,8 @@ fn every_subcommand_knows_the_options_and_metrics() {
         ("trace scenario.toml --set duration=20ms", "job"),
         (&format!("sweep {SHORT} --vary protocol.load-balancer.two-choices=0,0.5 --seeds 2 --out TMP/shares"), "0.5"),
         ("plot TMP/shares --y job.time_p99", "<svg"),
-    ] {
+    ];
+    for (line, expected) in sample(3, cases) {
         let output = output_of(line);
         assert!(output.contains(expected), "{line}: {output}");
     }
@@ -83,8 +84,8 @@ fn copies_and_recordings_give_the_same_run() {
         let original = json_of(&format!("run {SHORT} {changes} --seed {seed} --record TMP/recorded.toml"));
         write("resolved.json", &original["scenario"].to_string());
         assert!(original["digest"].is_string());
-        for scenario in [format!("copy.toml --seed {seed}"), format!("resolved.json --seed {seed}"), "recorded.toml".to_string()]
-        {
+        let copies = [format!("copy.toml --seed {seed}"), format!("resolved.json --seed {seed}"), "recorded.toml".to_string()];
+        for scenario in sample(1, copies) {
             let again = json_of(&format!("run TMP/{scenario}"));
             assert_eq!(
                 (&again["digest"], &again["metrics"]["job.time"]),
@@ -107,7 +108,7 @@ fn each_seed_draws_one_of_the_listed_floats() {
 
 #[test]
 fn clients_choose_among_their_contacts() {
-    for ask in ["any", "turn", "home"] {
+    for ask in sample(1, ["any", "turn", "home"]) {
         let clients = format!("--set workload.clients=[{{rate='500/s',count=5,ask='{ask}'}}]");
         assert_eq!(metric(&format!("{SHORT} {clients}"), "ops.redirects"), 0, "{ask}");
         assert_ne!(metric(&format!("{SHORT} {clients} --set workload.contacts=all"), "ops.redirects"), 0, "{ask}");
@@ -138,6 +139,7 @@ fn immediate_messages_overtake_the_queue() {
 }
 
 #[test]
+#[ignore = "slow: shrinking repeats the run many times"]
 fn shrinking_keeps_the_roles() {
     let failing = format!("{SHORT} --set expect={{short='job.time_count<1'}}");
     output_of(&format!("shrink {failing} --out TMP/small.toml"));

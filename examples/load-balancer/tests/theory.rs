@@ -34,6 +34,7 @@ fn check(full_duration_s: f64, overrides: &[&str], expected: &[(&str, f64)]) {
 
 /// The time in an M/M/1 queue is exponential with the mean 1 / (μ - λ), and a job leaves ρ / (1 - ρ) others behind.
 #[test]
+#[ignore = "slow: the 99th percentile needs 40 runs of hundreds of jobs"]
 fn one_server_is_an_mm1_queue() {
     let mean = SERVICE_S / (1.0 - 0.5);
     let quantile = |q: f64| -mean * (1.0 - q).ln();
@@ -71,6 +72,7 @@ fn a_limit_refuses_as_many_jobs_as_in_an_mm1k_queue() {
 
 /// Random splitting keeps arrivals Poisson, so each server is an M/M/1 queue.
 #[test]
+#[ignore = "slow: four queues need 40 runs that outlast their warm-up"]
 fn random_choice_gives_independent_queues() {
     check(1.0, &["parameters.servers=4"], &[("job.time", SERVICE_S / (1.0 - 0.5))]);
 }

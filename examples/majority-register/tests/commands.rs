@@ -23,8 +23,9 @@ fn every_subcommand_knows_the_protocol() {
     let _ = std::fs::remove_dir_all(&results);
     let seeds = effort(2, 3);
     let (count, held) = (seeds.to_string(), format!("{} held", 2 * seeds));
-    // These read the same registry as `describe`.
-    let is_slow = |arguments: &[&str]| matches!(arguments, ["schema", ..] | ["list", "checks"]);
+    // The small size finds the protocol in the registry, runs it, and reads the result back.
+    let is_quick =
+        |arguments: &[&str]| matches!(arguments, ["list", "protocols"] | ["run", "scenario.toml", ..] | ["history", ..]);
     for (arguments, expected) in [
         (&["list", "protocols"][..], "majority-register"),
         (&["list", "checks"], "linearizable"),
@@ -38,12 +39,12 @@ fn every_subcommand_knows_the_protocol() {
         (&["validate", "."], "ok  majority-register"),
         (&["run", "scenario.toml", "--seeds", &count, "--out", &result_path("run")], "HELD"),
         (&["history", "check", &result_path("run")], &format!("{seeds} ok")),
-        (&["check", "scenario.toml", "--seeds", effort("2", "30")], "2 passed"),
+        (&["check", "scenario.toml", "--seeds", "30"], "2 passed"),
         (&["diff", &result_path("run"), &result_path("run")], &format!("{seeds} are identical")),
-        (&["table", "tests/costs.toml", "--seeds", effort("2", "20")], "2 agree"),
+        (&["table", "tests/costs.toml", "--seeds", "20"], "2 agree"),
         (&["plot", "scenario.toml", "--seeds", &count], "<svg"),
         (&["trace", "scenario.toml"], "<svg"),
-        (&["report", "scenario.toml", "--seeds", effort("1", "3"), "--out", &result_path("report.html")], ""),
+        (&["report", "scenario.toml", "--seeds", "3", "--out", &result_path("report.html")], ""),
         (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", &count, "--out", &result_path("sweep")], &held),
         (&["merge", &result_path("sweep")], &held),
         (&["plot", &result_path("sweep")], "<svg"),
@@ -55,7 +56,7 @@ fn every_subcommand_knows_the_protocol() {
         (&["list", "protocols", "majority"], "majority-register"),
         (&["describe", "scenario.toml"], "scenario.toml: a scenario"),
     ] {
-        if is_thorough() || !is_slow(arguments) {
+        if is_thorough() || is_quick(arguments) {
             assert_output_contains(arguments, expected);
         }
     }

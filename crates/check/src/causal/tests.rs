@@ -396,7 +396,7 @@ fn large_replicated_histories_are_checked() {
 fn the_causal_and_session_checks_grow_linearly() {
     const BYTES_PER_OPERATION: u64 = 1_000;
     let names = ["read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads", "session-guarantees"];
-    let histories = [3_000, 30_000].map(|operations| single_store_history(1, operations, 20));
+    let histories = effort([1_500, 15_000], [3_000, 30_000]).map(|operations| single_store_history(1, operations, 20));
     for name in sample(1, names.into_iter().chain(["causal", "causal-convergence", "causal-memory"])) {
         let [few_steps, many_steps] = histories.each_ref().map(|history| {
             let mut budget = Budget::new(u64::MAX, BYTES_PER_OPERATION * history.operations.len() as u64);

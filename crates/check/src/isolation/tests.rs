@@ -64,7 +64,7 @@ fn is_ambiguous_at_read_uncommitted(history: &History) -> bool {
 
 #[test]
 fn lists_agree_with_the_oracle() {
-    compare_with_oracle(Model::ListAppend, 0..effort(100, 2_000));
+    compare_with_oracle(Model::ListAppend, 0..effort(60, 2_000));
 }
 
 #[test]

@@ -82,8 +82,10 @@ pub(crate) fn records_survive_crashes_on_machines_and_in_real_time() {
     for name in ["assertion(parent)", "assertion(child)"] {
         assert_contains(&check_of(&report, name).to_string(), &["at 1.0", "n0 fails the assertion"]);
     }
-    let real_time = run(&node("fail", ""), "--set protocol.program.real-time=true --set duration=3s");
-    assert_says(&real_time, 1, &[r#"with {"count": 3}"#]);
+    if is_thorough() {
+        let real_time = run(&node("fail", ""), "--set protocol.program.real-time=true --set duration=3s");
+        assert_says(&real_time, 1, &[r#"with {"count": 3}"#]);
+    }
 }
 
 pub(crate) fn only_programs_that_want_records_get_the_variable() {
@@ -103,16 +105,19 @@ pub(crate) fn an_sdk_is_noticed_wherever_it_hides() {
     assert!(Command::new("chmod").arg("+x").arg(&program).status().unwrap().success());
     folder.write("run.toml", folder.read("run.toml").replace("PROGRAM", &program.to_string_lossy()));
     assert_says(&run(&folder, ""), 1, &violated);
-    let mut on_path = folder.command(&["run", "run.toml", "--allow-programs", "--set", "protocol.program.command=seats fail"]);
-    assert_says(&crate::common::capture(on_path.env("PATH", folder.path("bin"))), 1, &violated);
-    for sign in ["os.access('/usr/lib/libvoidstar.so', 0)", "os.stat(sys.path[0] + '/sdk.jar')"] {
-        let folder = scenario("command = 'python3 -S main.py'\nmachines = true", "");
-        folder.write("sdk.jar", "com/antithesis/sdk/Assert.class");
-        folder.write(
-            "main.py",
-            format!("import os, sys\n{sign}\nsys.exit('\\x1b[1;31mhas\\x1b[0m ' + str('_SDK_' in str(os.environ)))\n"),
-        );
-        assert_says(&run(&folder, ""), 1, &["| has True"]);
+    if is_thorough() {
+        let mut on_path =
+            folder.command(&["run", "run.toml", "--allow-programs", "--set", "protocol.program.command=seats fail"]);
+        assert_says(&crate::common::capture(on_path.env("PATH", folder.path("bin"))), 1, &violated);
+        for sign in ["os.access('/usr/lib/libvoidstar.so', 0)", "os.stat(sys.path[0] + '/sdk.jar')"] {
+            let folder = scenario("command = 'python3 -S main.py'\nmachines = true", "");
+            folder.write("sdk.jar", "com/antithesis/sdk/Assert.class");
+            folder.write(
+                "main.py",
+                format!("import os, sys\n{sign}\nsys.exit('\\x1b[1;31mhas\\x1b[0m ' + str('_SDK_' in str(os.environ)))\n"),
+            );
+            assert_says(&run(&folder, ""), 1, &["| has True"]);
+        }
     }
 }
 
@@ -147,8 +152,8 @@ pub(crate) fn a_program_reports_metrics() {
     let values = ["max", "min", "mean", "sum", "count"].map(|statistic| metric(&report, &format!("program.{statistic}(queue)")));
     assert_eq!((&report["verdict"], values), (&"held".into(), [6.0, 1.0, 3.5, 21.0, 6.0]));
     assert_says(&run(&node("metrics", ""), ""), 0, &["max min mean sum count queue 6 1 3.5 21 6"]);
-    assert_says(&run(&folder, "--set expect.solvent=program.balance>-3"), 1, &["measured -3"]);
     if is_thorough() {
+        assert_says(&run(&folder, "--set expect.solvent=program.balance>-3"), 1, &["measured -3"]);
         assert_says(&run(&folder, "--set expect.short=program.stack<=6"), 1, &["this run has no program.max(stack)"]);
         assert_says(
             &run(&folder, "--set expect.short=program.queue==6"),

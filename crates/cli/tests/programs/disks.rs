@@ -167,9 +167,9 @@ fn ext4_commits_names_and_replacements() {
     let steps = "put:renamed#:old put:cut#:old sync:renamed# sync:cut# put:new#:new rename:new#:renamed# put:cut#:new append:plain#:x \
                  at:8 read:renamed# read:cut# read:plain# end";
     check(&scenario(steps, ext4, late), "[new] [new] []|[x]");
-    let strict = report(&scenario(steps, "", late), "");
-    assert!(strict.contains("[old]") && strict.contains("E2"), "{strict}");
     if is_thorough() {
+        let strict = report(&scenario(steps, "", late), "");
+        assert!(strict.contains("[old]") && strict.contains("E2"), "{strict}");
         // A sync that makes a file longer commits the names of other files too.
         let steps = "put:log:a sync:log mkdir:folder# append:log:b sync:log at:3 count:folder# end";
         let early = "{ at = \"2s\", for = \"1s\", crash = 0 }";

@@ -56,7 +56,7 @@ pub(crate) fn the_exit_status_of_a_test_is_a_check() {
         ("true", "files = [\"../data\"]", 2, &["no path within"]),
         ("true", "files = [\"missing\"]", 2, &["cannot read ./missing"]),
     ];
-    for (script, rest, status, parts) in sample(3, cases) {
+    for (script, rest, status, parts) in sample(2, cases) {
         assert_says(&run(&scenario(script, rest), ""), *status, parts);
     }
 }

@@ -168,6 +168,17 @@ const SLOW: &[&str] = &[
     "an_own_check_fails_shrinks_and_holds_once_mended",
     "a_crash_is_one_failure_and_its_shrunk_run_has_final_reads",
     "a_missed_bound_shrinks_to_one_update_and_a_few_reads",
+    "a_story_names_the_dropped_message",
+    "a_story_names_stale_answers_and_overlaps",
+    "a_shrunk_file_that_holds_names_its_changed_inputs",
+    // These compare two sweeps or two builds, over several seeds each.
+    "a_stopped_hunt_has_the_groups_of_a_whole_one",
+    "a_log_line_is_no_regression",
+    "the_same_program_on_both_sides_shows_no_change",
+    // These start Python under the supervisor several times, with many modules.
+    "portable_calls_behave_as_in_linux",
+    "made_up_answers_get_a_note",
+    "portable_python_ignores_its_bytecode",
 ];
 
 /// The supervisor exists only for Linux on x86-64.
@@ -308,11 +319,13 @@ fn unsynced_files_survive_a_kill_but_not_a_crash_or_a_wipe() {
     assert_says(&test_store("g-counter", flags, "file"), 1, &["final-reads is violated"]);
     let flags = &format!("{flags} --set crash=kill");
     assert_says(&test_store("g-counter", flags, "file"), 0, &["HELD"]);
-    assert_says(
-        &test_store("g-counter", &format!("{flags} --set nemesis.wipe.every=1s"), "file"),
-        1,
-        &["final-reads is violated"],
-    );
+    if is_thorough() {
+        assert_says(
+            &test_store("g-counter", &format!("{flags} --set nemesis.wipe.every=1s"), "file"),
+            1,
+            &["final-reads is violated"],
+        );
+    }
 }
 
 fn threads_race_unless_they_lock() {
@@ -408,18 +421,20 @@ fn copies_find_the_program_and_notice_a_change() {
     write_wrapper("huge");
     folder.write("shown.toml", folder.line("show sub/ids.toml").success());
     folder.line("run shown.toml --allow-programs").success();
-    folder.line("run sub/ids.toml --allow-programs --out deep/result").success();
-    folder.line("run sub/ids.toml --allow-programs --record deep/run.toml").success();
-    folder.line("run deep/run.toml --allow-programs --set protocol.program.command=[\"./wrapper\"]").success();
-    let report = common::capture(
-        folder.command(&["report", "result", "--allow-programs", "--out", "page.html"]).current_dir(folder.path("deep")),
-    );
-    check(&report, 0, &[]);
-    let sweep = || folder.line("sweep sub/ids.toml --allow-programs --vary parameters.n=1,2 --seeds 2 --out sweep");
-    if cfg!(feature = "parquet") {
-        check(&sweep(), 0, &[]);
-        write_wrapper("clock");
-        assert_says(&sweep(), 2, &["the program has changed"]);
+    if is_thorough() {
+        folder.line("run sub/ids.toml --allow-programs --out deep/result").success();
+        folder.line("run sub/ids.toml --allow-programs --record deep/run.toml").success();
+        folder.line("run deep/run.toml --allow-programs --set protocol.program.command=[\"./wrapper\"]").success();
+        let report = common::capture(
+            folder.command(&["report", "result", "--allow-programs", "--out", "page.html"]).current_dir(folder.path("deep")),
+        );
+        check(&report, 0, &[]);
+        let sweep = || folder.line("sweep sub/ids.toml --allow-programs --vary parameters.n=1,2 --seeds 2 --out sweep");
+        if cfg!(feature = "parquet") {
+            check(&sweep(), 0, &[]);
+            write_wrapper("clock");
+            assert_says(&sweep(), 2, &["the program has changed"]);
+        }
     }
 }
 
@@ -520,17 +535,19 @@ fn events_are_measured_or_refused() {
     let report =
         run(&format!("{parts} == messages(kind = gossip) and {parts} > 5 and bytes() == bytes.total"), " --format json").json();
     assert_eq!(report["expectations"][0]["verdict"], "held", "{report:#}");
-    for misspelt in ["messages(kind = gosip) <= 20", "bytes(kind = gossip or gosip, from = 0) <= 1MB"] {
-        assert_says(&run(misspelt, ""), 3, &["no node sent a message of the kind gosip; the kinds sent are: gossip"]);
+    if is_thorough() {
+        for misspelt in ["messages(kind = gosip) <= 20", "bytes(kind = gossip or gosip, from = 0) <= 1MB"] {
+            assert_says(&run(misspelt, ""), 3, &["no node sent a message of the kind gosip; the kinds sent are: gossip"]);
+        }
+        assert_says(&run("messages(kind = gosip) == 0", ""), 0, &[]);
+        assert_says(
+            &run("messages(kind = gossip) > 5", " --set network.delay-by-kind.gosip=3s"),
+            3,
+            &["delay-by-kind has no effect"],
+        );
+        assert_says(&run("catch_up() <= 1s", ""), 2, &["does not report which updates it holds"]);
+        assert_says(&run("forced_writes() <= 1", " --set real-time=true"), 2, &["sees nothing"]);
     }
-    assert_says(&run("messages(kind = gosip) == 0", ""), 0, &[]);
-    assert_says(
-        &run("messages(kind = gossip) > 5", " --set network.delay-by-kind.gosip=3s"),
-        3,
-        &["delay-by-kind has no effect"],
-    );
-    assert_says(&run("catch_up() <= 1s", ""), 2, &["does not report which updates it holds"]);
-    assert_says(&run("forced_writes() <= 1", " --set real-time=true"), 2, &["sees nothing"]);
 }
 
 fn verdicts_reach_junit_and_result_folders() {

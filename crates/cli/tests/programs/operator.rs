@@ -45,11 +45,13 @@ pub(crate) fn a_setup_is_cached_durable_and_leaves_the_same_run() {
     assert_eq!([with_cache(""), with_cache("")], [without.clone(), without.clone()]);
     assert_contains(&without, &["n0 | setup: made", " 700 "]);
     assert_eq!((times(&without, "n0 | one "), setup_count()), (vec![0, 20], 2));
-    with_cache("--seed 2");
-    assert_eq!(setup_count(), 2);
-    outside.write("version", "other");
-    assert_contains(&with_cache(""), &["n0 | other "]);
-    assert_eq!(setup_count(), 3);
+    if is_thorough() {
+        with_cache("--seed 2");
+        assert_eq!(setup_count(), 2);
+        outside.write("version", "other");
+        assert_contains(&with_cache(""), &["n0 | other "]);
+        assert_eq!(setup_count(), 3);
+    }
 }
 
 pub(crate) fn a_setup_that_names_its_folder_is_not_cached() {
@@ -118,11 +120,13 @@ pub(crate) fn clients_tests_and_faults_wait_until_servers_are_ready() {
     assert_eq!((times(&logs, "n1 is ready"), times(&logs, "n2 ")[0]), (vec![0], 20), "{logs}");
     assert!(times(&logs, "n0 | bootstrap: formed")[0] < -20, "{logs}");
 
-    let scripts = [("server", "sleep 11; touch up; exec sleep 999"), ("ready", "test -e up")];
-    let client = "command = ['/bin/sh', '-c', 'test -e up && exec $0 --node store memory', './node']";
-    let rest = format!("{client}\nworkload = 'echo'\nenvironment = ['NODE_WORKLOAD=echo']");
-    let folder = scenario(1, "workload.updates = { at = \"1ms\", from = 0, timeout = \"100ms\" }", &scripts, &rest);
-    assert_eq!(metric(&run(&folder, "--format json").json(), "ops.ok"), 1.0);
+    if is_thorough() {
+        let scripts = [("server", "sleep 11; touch up; exec sleep 999"), ("ready", "test -e up")];
+        let client = "command = ['/bin/sh', '-c', 'test -e up && exec $0 --node store memory', './node']";
+        let rest = format!("{client}\nworkload = 'echo'\nenvironment = ['NODE_WORKLOAD=echo']");
+        let folder = scenario(1, "workload.updates = { at = \"1ms\", from = 0, timeout = \"100ms\" }", &scripts, &rest);
+        assert_eq!(metric(&run(&folder, "--format json").json(), "ops.ok"), 1.0);
+    }
 }
 
 pub(crate) fn a_clone_precedes_the_server_and_begins_again_after_a_crash() {

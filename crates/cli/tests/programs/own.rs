@@ -174,10 +174,10 @@ fn a_command_judges_the_history() {
         TICKETS.replace("nodes = 3", "nodes = 3\nnetwork.duplication = 1.0").replace("[expect]", &check)
     };
     let command = r#"["./node", "--own", "judge"]"#;
-    check(&with(&judged(command), "right").line("run s.toml --allow-programs"), 0, &[]);
     let report = with(&judged(command), "twice").line("run s.toml --allow-programs --full");
     assert_says(&report, 1, &["judged", "seats are sold"]);
     if is_thorough() {
+        check(&with(&judged(command), "right").line("run s.toml --allow-programs"), 0, &[]);
         let undecided = with(&judged(r#"["/bin/sh", "-c", "echo too few; exit 3"]"#), "right");
         assert_says(&undecided.line("run s.toml --allow-programs"), 3, &["too few"]);
     }
@@ -261,9 +261,9 @@ fn a_check_that_cannot_judge_does_not_hold() {
             let listed = listed.replace("converges = \"sold\"", "read-only = true").replace("agreement =", "# agreement =");
             check(&with(&listed, "right").line("run s.toml --allow-programs"), status, &[]);
         }
+        let unanswered = TICKETS.replace("operation.reserve", "operation.book").replace("sum(reserve", "sum(book");
+        assert_says(&with(&unanswered, "right").line("run s.toml --allow-programs"), 1, &["no book succeeded"]);
     }
-    let unanswered = TICKETS.replace("operation.reserve", "operation.book").replace("sum(reserve", "sum(book");
-    assert_says(&with(&unanswered, "right").line("run s.toml --allow-programs"), 1, &["no book succeeded"]);
 }
 
 fn mistaken_operations_and_checks_are_refused() {

@@ -2,7 +2,7 @@
 
 use crate::assert_says;
 use crate::assertions::PYTHON;
-use crate::common::{Output, TestFolder, assert_contains, capture, executable};
+use crate::common::{Output, TestFolder, assert_contains, capture, executable, is_thorough, sample};
 use std::process::Command;
 
 pub(crate) const TESTS: [(&str, fn()); 10] = [
@@ -52,7 +52,9 @@ fn portable_programs_see_one_computer() {
 
 /// Node, for example, loads a module twice if it has two paths.
 fn portable_programs_that_leave_the_scenario_see_real_paths() {
-    for step in ["cat ${0%/*/*}/e/run.toml", "cat ${0%/*/*/*/*/*/*}/only-at-the-top", "cd -P ${0%/*}/..", "cd ${0%/*}; ls .."] {
+    for step in
+        sample(1, ["cat ${0%/*/*}/e/run.toml", "cat ${0%/*/*/*/*/*/*}/only-at-the-top", "cd -P ${0%/*}/..", "cd ${0%/*}; ls .."])
+    {
         let folder = TestFolder::with("only-at-the-top", "");
         folder.write("a/b/c/d/e/server.sh", format!("{step} && case $0 in */a/b/c/d/e/*) sleep 9; esac"));
         folder.write("a/b/c/d/e/run.toml", format!("{HEADER}server = ['sh', 'server.sh']"));
@@ -148,16 +150,20 @@ fn with_library() -> TestFolder {
 fn a_replay_names_the_inputs_that_differ() {
     let folder = with_library();
     assert_says(&run_after(&folder, "TOKEN=secret", "run run.toml --record new.toml"), 1, &[]);
-    assert_says(&run_after(&folder, "", "run run.toml --set protocol.program.portable=false --record old.toml"), 1, &[]);
-    assert_says(&run_after(&folder, "", "certify run.toml --out run.json"), 1, &["CERTIFIED"]);
     assert_contains(&folder.read("new.toml"), &["\"$TOKEN\" = \"set\"", "\"./library.sh\" = \"eb9ac4920a05\"", "\"bin/sleep\""]);
-    assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "replay new.toml"), 1, &["FAILED"]);
-    assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "verify run.json"), 0, &["VERIFIED"]);
-    let named = ["1 differs: $LD_LIBRARY_PATH is set only here", "portable = true"];
-    assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "replay old.toml"), 2, &named);
+    if is_thorough() {
+        assert_says(&run_after(&folder, "", "run run.toml --set protocol.program.portable=false --record old.toml"), 1, &[]);
+        assert_says(&run_after(&folder, "", "certify run.toml --out run.json"), 1, &["CERTIFIED"]);
+        assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "replay new.toml"), 1, &["FAILED"]);
+        assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "verify run.json"), 0, &["VERIFIED"]);
+        let named = ["1 differs: $LD_LIBRARY_PATH is set only here", "portable = true"];
+        assert_says(&run_after(&folder, "LD_LIBRARY_PATH=/", "replay old.toml"), 2, &named);
+    }
     folder.write("library.sh", "LIFETIME=1.5");
     assert_says(&run_after(&folder, "TOKEN=other", "replay new.toml"), 2, &["1 differs: ./library.sh has other content"]);
-    assert_says(&run_after(&folder, "", "verify run.json"), 3, &["1 differs: ./library.sh has other content"]);
+    if is_thorough() {
+        assert_says(&run_after(&folder, "", "verify run.json"), 3, &["1 differs: ./library.sh has other content"]);
+    }
 }
 
 fn a_shrunk_file_that_holds_names_its_changed_inputs() {

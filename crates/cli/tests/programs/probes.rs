@@ -2,7 +2,7 @@
 
 use super::node::{kind, receive, reply, send};
 use super::{RunsLines, assert_says, folder, metric};
-use crate::common::Output;
+use crate::common::{Output, is_thorough, sample};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::UdpSocket;
@@ -101,28 +101,34 @@ fn views(mode: &str, flags: &str) -> Output {
 
 fn a_node_that_fails_hangs_or_wavers_has_not_converged() {
     assert_says(&views("right", ""), 0, &["HELD"]);
-    for (mode, evidence) in [
+    let cases = [
         ("fails", "n0 answered no view after"),
         ("hangs", "n0 answered no view after"),
         ("stutters", "n0 still failed a view at"),
         ("swaps", "value still changed at"),
         ("swaps-slowly", "value still changed at 4."),
         ("moves", "value still changed at"),
-    ] {
+    ];
+    for (mode, evidence) in sample(1, cases) {
         assert_says(&views(mode, ""), 1, &["converges is violated", evidence]);
     }
-    assert_says(&views("moves", "--set settle=10s"), 3, &["must then keep their answers"]);
+    if is_thorough() {
+        assert_says(&views("moves", "--set settle=10s"), 3, &["must then keep their answers"]);
+    }
 }
 
 fn a_lasting_fault_excuses_only_what_it_prevents() {
-    for fault in ["degrade={between=[1,2],loss=0.01}", "partition={from=1,to=2}", "partition={isolate=2}"] {
+    for fault in sample(1, ["degrade={between=[1,2],loss=0.01}", "partition={from=1,to=2}", "partition={isolate=2}"]) {
         let flags = format!("--set nodes=3 --set duration=1950ms --set faults=[{{at='1ms',{fault}}}]");
         assert_says(&views("differs", &flags), 1, &["converges is violated"]);
     }
-    let right = PUSH.replace("workload.reads", "# workload.reads");
-    let report = pushed(&right, "--set probe=true --set faults=[{at='1ms',degrade={around=2,loss=0.9999}}] --format json").json();
-    let converges = report["checks"].as_array().unwrap().iter().find(|check| check["name"] == "converges").unwrap();
-    assert_eq!(converges["status"], "undecided");
+    if is_thorough() {
+        let right = PUSH.replace("workload.reads", "# workload.reads");
+        let report =
+            pushed(&right, "--set probe=true --set faults=[{at='1ms',degrade={around=2,loss=0.9999}}] --format json").json();
+        let converges = report["checks"].as_array().unwrap().iter().find(|check| check["name"] == "converges").unwrap();
+        assert_eq!(converges["status"], "undecided");
+    }
 }
 
 fn the_messages_of_probes_are_named() {
@@ -155,13 +161,15 @@ fn probes_give_the_headline_measures() {
     assert_within(&report, "idle.messages", 8.5..10.5);
     assert_eq!(report["qualifiers"]["propagation.max"], json!({ "is": "upper-bound", "resolution": 0.02 }));
     assert_eq!((metric(&report, "probes.messages"), &report["metrics"]["convergence.rounds"]), (0.0, &Value::Null));
-    // The first round after the repair is at 1,400 ms.
-    let parted = PUSH.replace("nodes = 3", "nodes = 3\nfaults = [{ at = '500ms', for = '750ms', partition.isolate = 2 }]");
-    let report = pushed(&parted, &format!("{PROBED} --format json")).json();
-    assert_within(&report, "catchup.time", 0.16..0.183);
-    assert_within(&report, "propagation.max", 0.86..0.883);
-    assert_eq!(report["qualifiers"]["catchup.time"], json!({ "is": "upper-bound", "resolution": 0.02 }));
-    assert_says(&pushed(&PUSH.replace("'broadcast'", "'echo'"), PROBED), 2, &["no request of the workload echo returns"]);
+    if is_thorough() {
+        // The first round after the repair is at 1,400 ms.
+        let parted = PUSH.replace("nodes = 3", "nodes = 3\nfaults = [{ at = '500ms', for = '750ms', partition.isolate = 2 }]");
+        let report = pushed(&parted, &format!("{PROBED} --format json")).json();
+        assert_within(&report, "catchup.time", 0.16..0.183);
+        assert_within(&report, "propagation.max", 0.86..0.883);
+        assert_eq!(report["qualifiers"]["catchup.time"], json!({ "is": "upper-bound", "resolution": 0.02 }));
+        assert_says(&pushed(&PUSH.replace("'broadcast'", "'echo'"), PROBED), 2, &["no request of the workload echo returns"]);
+    }
 }
 
 fn a_counter_is_timed_without_its_overlapped_updates() {
@@ -181,7 +189,9 @@ fn against(change: (&str, &str), flags: &str) -> Output {
 
 fn a_late_read_is_only_a_bound() {
     assert_says(&pushed(PUSH, "--columns convergence.time --seeds 1"), 0, &["2.35s*", "up to 2.35s too high"]);
-    assert_says(&against(("'200'", "'800'"), ""), 3, &["one late read cannot measure", "probe = true"]);
+    if is_thorough() {
+        assert_says(&against(("'200'", "'800'"), ""), 3, &["one late read cannot measure", "probe = true"]);
+    }
 }
 
 fn a_log_line_is_no_regression() {
@@ -210,7 +220,10 @@ fn headers_count_once() {
     let scenario = format!("{}{cases}", PUSH.replace("workload.updates = { at = '550ms', from = 0 }", ""));
     let table = |flags: &str| pushed(&scenario, &format!("--seeds 1 --columns bytes.total/messages.total {flags}")).stdout;
     let udp_row = |table: &str| table.lines().find(|line| line.trim_start().starts_with("udp")).unwrap_or_default().to_string();
-    let (real, replaced) = (table(""), table("--set network.packets={payload='1460B',header='40B'}"));
+    let real = table("");
     assert!(udp_row(&real).contains("31 B") && real.contains("The bytes are not alike"), "{real}");
-    assert!(udp_row(&replaced).contains("43 B") && !replaced.contains("not alike"), "{replaced}");
+    if is_thorough() {
+        let replaced = table("--set network.packets={payload='1460B',header='40B'}");
+        assert!(udp_row(&replaced).contains("43 B") && !replaced.contains("not alike"), "{replaced}");
+    }
 }

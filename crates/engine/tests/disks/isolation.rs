@@ -98,7 +98,9 @@ fn runs_are_repeatable_and_their_digests_depend_on_the_fault() {
         |nodes, _| crash(nodes),
     ] {
         let faults = vec![fault_at(501, |nodes| fault(nodes, 3_000)), fault_at(700, crash), fault_at(701, Fault::Restart)];
-        let run_once = || run_checked(&chatty_setup(5, faults.clone()), CHATTY_OPTIONS, &operations()).outcome;
+        let mut setup = chatty_setup(5, faults);
+        setup.duration = effort(SECOND, setup.duration);
+        let run_once = || run_checked(&setup, CHATTY_OPTIONS, &operations()).outcome;
         let (first, second) = (run_once(), run_once());
         assert_eq!(first, second);
         digests.insert(first.digest);

@@ -2,6 +2,7 @@
 
 use super::messenger::*;
 use crate::support::{count_dropped, fault_at, single_node};
+use quorate_effort::sample;
 use quorate_engine::fault::{Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;
 use quorate_engine::link::DropCause;
@@ -58,7 +59,8 @@ fn check(setup: &Setup, origin: u32, expected: impl Fn(u32) -> Option<u64>) {
 
 #[test]
 fn a_cut_drops_the_messages_between_its_nodes_and_those_over_its_link() {
-    for (from, to) in (0..NODES).flat_map(|from| (0..NODES).map(move |to| (from, to))).filter(|(from, to)| from != to) {
+    let pairs = (0..NODES).flat_map(|from| (0..NODES).map(move |to| (from, to))).filter(|(from, to)| from != to);
+    for (from, to) in sample(7, pairs) {
         let partition = Fault::Partition(0, Partition::OneWay(single_node(from), single_node(to)));
         let loss = Fault::Degrade(0, Degradation { loss: Probability::always(), ..one_way(from, to) });
         for setup in [line_with(500, partition), line_with(500, loss), losing_step(from, to)] {

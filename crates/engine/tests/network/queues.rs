@@ -112,6 +112,7 @@ fn hosts_with_exponential_service_times_are_m_m_1_queues() {
 }
 
 #[test]
+#[ignore = "slow: a narrow confidence interval needs 50,000 messages"]
 fn links_with_limited_bandwidth_are_m_d_1_queues() {
     check_sojourn_time("M/D/1 link", link_setup, &Command::Call(NodeId(1)), m_d_1_time);
 }

@@ -9,9 +9,9 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::{SharedContent, erased};
-use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, write_at};
 use quorate_testkit::seeds::assert_fails;
+use quorate_testkit::{effort, sample};
 use std::collections::BTreeSet;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -193,7 +193,7 @@ fn a_replica_that_accepts_a_falsified_proof_is_caught() {
 #[test]
 fn a_replica_that_executes_an_invented_operation_is_caught() {
     // The second seed invents the highest possible operation.
-    for (protocol, seed) in [("pbft", 12), ("pbft", 80_000_026), ("hotstuff", 8)] {
+    for (protocol, seed) in sample(1, [("pbft", 12), ("pbft", 80_000_026), ("hotstuff", 8)]) {
         assert_fails(&SUITE, &format!("byzantine/{protocol}-swarm variant=unchecked-request"), seed, "validity");
     }
 }

@@ -7,6 +7,6 @@ mod falsifying;
 
 use quorate_testkit::{Suite, family_tests};
 
-const SUITE: Suite = Suite::of(&quorate_byzantine::FAMILY);
+const SUITE: Suite = Suite { quick_scenario: Some("museum/pbft-3f.toml"), ..Suite::of(&quorate_byzantine::FAMILY) };
 
 family_tests!(SUITE);

@@ -57,7 +57,7 @@ fn messages_stay_near_the_closed_form() {
 
 #[test]
 fn a_short_timeout_adapts_to_the_round_trip() {
-    for protocol in ["two-phase-commit", "three-phase-commit", "paxos-commit"] {
+    for protocol in sample(1, ["two-phase-commit", "three-phase-commit", "paxos-commit"]) {
         let [[needed, _], [fixed, adaptive]] = ["5s", "100ms"].map(|timeout| {
             let keys = format!(
                 "nodes = 3\nduration = '330s'\nprotocol.{protocol}.commit-timeout = '{timeout}'\nnetwork.latency = '200ms'

@@ -14,7 +14,7 @@ fn a_mistake_fails_at_the_step_that_it_breaks() {
         ("commit/paxos-commit-swarm variant=leader-aborts-alone", 1, "no quorum has accepted votes"),
         ("commit/paxos-commit-swarm variant=phase-one-ignored", 1, "the value of the highest proposal"),
     ];
-    for (scenario, seed, reason) in sample(2, cases) {
+    for (scenario, seed, reason) in sample(1, cases) {
         assert_fails(&SUITE, scenario, seed, reason);
     }
 }

@@ -20,6 +20,7 @@ const SUITE: Suite = Suite {
     // The first needs registers instead of accounts, the second a run without faults.
     conditional_checks: &["linearizable", "commit-when-calm"],
     complete_variation,
+    quick_scenario: Some("commit/cost-swarm.toml"),
     ..Suite::of(&quorate_commit::FAMILY)
 };
 

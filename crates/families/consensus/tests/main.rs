@@ -16,6 +16,7 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite {
     // This mistake needs logs of different lengths. Followers fall behind if they get one entry at a time.
     options_for_mistakes: &[("vote-by-length", &[("batch", OptionValue::Integer(1)), ("pipeline", OptionValue::Integer(1))])],
+    quick_scenario: Some("museum/raft-fig8.toml"),
     ..Suite::of(&quorate_consensus::FAMILY)
 };
 

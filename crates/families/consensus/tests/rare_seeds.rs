@@ -34,6 +34,7 @@ fn a_learner_that_misses_its_removal_asks_for_it() {
 }
 
 #[test]
+#[ignore = "slow: needs two long runs of one rare seed with seven nodes"]
 fn a_lost_disk_is_replaced_once_the_new_voters_have_caught_up() {
     for settings in ["expect.absent=raft.absent_voters==1", "duration=56s nemesis.quiet=32s expect.absent=raft.absent_voters==0"]
     {

@@ -25,6 +25,7 @@ const SUITE: Suite = Suite {
     ],
     // These need more time after the last fault than the worlds have.
     conditional_checks: &["chain-growth", "finality-advances", "none-left-behind"],
+    quick_scenario: Some("ledgers/work-reorg-swarm.toml"),
     ..Suite::of(&quorate_ledgers::FAMILY)
 };
 

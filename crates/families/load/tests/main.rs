@@ -10,6 +10,7 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite {
     options: scheduler::SHORT_LEASES,
     conditional_checks: &["recovers", "runs-once", "second-price"],
+    quick_scenario: Some("museum/lb-retry-unsafe.toml"),
     ..Suite::of(&quorate_load::FAMILY)
 };
 

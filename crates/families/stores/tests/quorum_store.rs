@@ -8,7 +8,7 @@ use quorate_scenario::expect::RunResults;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::{Files, Override, Source};
-use quorate_testkit::effort;
+use quorate_testkit::{effort, sample};
 
 /// `changes` are separated by spaces, and each is as for `--set`. A leading dot stands for the protocol's options.
 pub(crate) fn load(scenario: &str, changes: &str) -> Result<Plan, String> {
@@ -212,7 +212,7 @@ fn linearizability_fails_where_it_is_not_promised() {
 
 #[test]
 fn a_side_of_a_partition_serves_exactly_if_it_has_a_quorum() {
-    for (side, size) in (1..5).flat_map(|side| (1..=5).map(move |size| (side, size))) {
+    for (side, size) in sample(7, (1..5).flat_map(|side| (1..=5).map(move |size| (side, size)))) {
         let fault = format!("faults=[{{at='1ms',partition={{groups=['0..{side}','{side}..5']}}}}]");
         let plan =
             example("-timeout", &format!("nodes=5 .replication-factor=5 .anti-entropy=false .r={size} .w={} {fault}", 6 - size));
@@ -271,7 +271,7 @@ fn metrics_match_runs_that_can_be_followed_by_hand() {
 /// Each bound is 4.9 standard errors, which is the level 1e-6, of the first reads. These are a quarter of the operations.
 #[test]
 fn the_values_of_reads_confirm_the_published_staleness_and_the_measured_t() {
-    let count = effort(1_000, 16_000);
+    let count = effort(500, 16_000);
     let error_scale = (16_000.0 / f64::from(count)).sqrt();
     let plan = example("-staleness", &format!("parameters.operations={count}"));
     let report = run(&plan, 1);

@@ -30,6 +30,7 @@ fn coins_escape_after_the_expected_number_of_rounds() {
 }
 
 #[test]
+#[ignore = "slow: needs 29 nodes, so that their coins differ in every round"]
 fn coins_that_may_still_agree_leave_termination_undecided() {
     assert!(verdict(&run_hostile(29, 1, &[]), "termination").starts_with("unknown"));
 }

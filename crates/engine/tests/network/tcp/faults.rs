@@ -199,7 +199,7 @@ fn messages_arrive_once_and_in_order_unless_a_node_crashes() {
 
 #[test]
 fn tracing_recording_and_following_the_script_change_nothing() {
-    for seed in 0..effort(25, 10_000) {
+    for seed in 0..effort(10, 10_000) {
         let mut experiment = random_experiment(seed);
         let plain = experiment.run();
         let (traced, trace) = trace(&experiment);

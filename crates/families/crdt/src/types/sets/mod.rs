@@ -36,6 +36,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: the counterexamples are rare among the histories"]
     fn missing_tombstones_break_the_merge_laws() {
         for mistake in [Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval] {
             let broken_laws = ["merge is monotone", "merge is the union of operations", "delta"];

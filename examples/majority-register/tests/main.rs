@@ -1,0 +1,4 @@
+//! Tests the example through its command line.
+
+mod commands;
+mod page;
