@@ -78,8 +78,6 @@ RARE_FUNCTIONS = [
     # Recorded runs.
     r"^_RNvM\w{0,40}quorate_engine6config6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
-# A protocol with its own compiled engine calls these only to judge costs. For the other protocols, the registry's closures call them.
-SHARED_ENGINE_FUNCTIONS = r"^_RINv\w{0,40}quorate_harness7declare3run(10run|12trace)_erased"
 MAIN_LOOP_FUNCTIONS = r"^_RNvM\w{0,40}quorate_engine7drivers8simulate\w*15process_entries"
 # Symbols that the same protocols use get a part of their own if that saves this many bytes of copies. Small parts compress
 # badly and cost a request each.
@@ -150,7 +148,6 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     rare = functions_named(module, RARE_FUNCTIONS)
     # The compiler merges equal functions, so one of these may also be a common function under another name.
     rare -= {span for name, span in module.spans.items() if span in rare and not re.search("|".join(RARE_FUNCTIONS), name)}
-    rare |= functions_named(module, [SHARED_ENGINE_FUNCTIONS]) - registered.union(*map(module.references, registered))
     in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
     parsing = {protocol: reachable(module, entry.parsing, excluded=in_core) for protocol, entry in entries.items()}
     needs = {

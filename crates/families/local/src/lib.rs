@@ -18,7 +18,7 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::objects::register::{Register, Request, Response};
 use quorate::options::{OptionError, OptionRules, Options as _};
 use quorate::registry::Protocol;
-use quorate::run::{DIGESTS_MATCH_STATES, run_erased, unknown_variant};
+use quorate::run::{DIGESTS_MATCH_STATES, unknown_variant};
 use quorate::run_view::RunView;
 use quorate_check::{Verdict, register};
 use quorate_derive::{Options, Wire};
@@ -29,10 +29,9 @@ use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, StateSumm
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 
-pub const PROTOCOL: Protocol = Protocol {
-    run: &|job| run_with_fingerprints(job, run_erased::<LocalProtocol>),
-    ..Protocol::on_shared_engine::<LocalProtocol>()
-};
+pub const PROTOCOL: Protocol = Protocol { run: &|job| run_with_fingerprints(job, WITH_DIGESTS.run), ..WITH_DIGESTS };
+
+const WITH_DIGESTS: Protocol = Protocol::on_shared_engine::<LocalProtocol>();
 
 const NO_MESSAGES_CHECK: &str = "no-messages";
 const REGISTER_CHECK: &str = "register";

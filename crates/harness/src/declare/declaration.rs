@@ -194,7 +194,7 @@ pub fn targeted_events<'k>(
 
 impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
-    /// runs.
+    /// runs. Traces, searches and checks of cost still take the shared engine.
     pub const fn of<D: Declaration>() -> Protocol {
         Protocol { run: &run::run::<D>, ..Protocol::on_shared_engine::<D>() }
     }
@@ -242,9 +242,14 @@ impl Protocol {
         }
     }
 
-    /// [`Protocol::of`] in an optimised build. Any other build is slow either way, and takes the shared engine.
+    /// [`Protocol::of`] in an optimised build. Any other build is slow either way, and takes the shared engine. So does the
+    /// playground, which has to download that engine for its traces.
     pub const fn fast<D: Declaration>() -> Protocol {
-        if quorate_engine::IS_OPTIMISED { Protocol::of::<D>() } else { Protocol::on_shared_engine::<D>() }
+        if quorate_engine::IS_OPTIMISED && !cfg!(target_family = "wasm") {
+            Protocol::of::<D>()
+        } else {
+            Protocol::on_shared_engine::<D>()
+        }
     }
 }
 

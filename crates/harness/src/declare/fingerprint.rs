@@ -1,5 +1,6 @@
 //! A hash of a map that follows each change in constant time. See `report_fingerprint`.
 
+use crate::declare::protocol::Runner;
 use crate::jobs::job::{Job, JobError, Report};
 use quorate_engine::{Actor, Context, Wire};
 
@@ -21,7 +22,7 @@ impl Fingerprint {
 }
 
 /// Wraps the `run` of a protocol whose actor reports a [`Fingerprint`].
-pub fn run_with_fingerprints(job: &Job<'_>, run: fn(&Job<'_>) -> Result<Report, JobError>) -> Result<Report, JobError> {
+pub fn run_with_fingerprints(job: &Job<'_>, run: Runner<Report>) -> Result<Report, JobError> {
     let mut setup = job.setup.clone();
     setup.settings.allows_fingerprints = !setup.verify;
     run(&Job { setup: &setup, ..*job })

@@ -37,7 +37,7 @@ pub fn is_refuted(report: &Report, checks: &[&str]) -> bool {
 
 /// Simulates a job on an engine that is monomorphised for the protocol.
 #[inline(never)]
-pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+pub(super) fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     run_on_own_engine::<D::Actor>(job, declared::<D>())
 }
 
@@ -57,7 +57,7 @@ fn run_on_own_engine<A: Actor>(job: &Job<'_>, declared: &Declared) -> Result<Rep
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
 #[inline(never)]
-pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+pub(super) fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     run_on_shared_engine(job, declared::<D>())
 }
 
@@ -135,12 +135,13 @@ fn validate_declared(job: &Job<'_>, declared: &Declared) -> Result<(), JobError>
 /// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.
 #[inline(never)]
 pub(super) fn counts_values<D: Declaration>(job: &Job<'_>) -> bool {
-    declared_counts_values(job, declared::<D>())
+    // The playground's parser calls this for any protocol, so it must not lead to the handlers, as `declared` does.
+    counts_values_with_roles(job, D::ROLES, |job| D::options(job).map_or(true, |options| D::counts_values(&options)))
 }
 
-fn declared_counts_values(job: &Job<'_>, declared: &Declared) -> bool {
-    let Ok(run) = roles::assign(job.setup.clone(), declared.roles) else { return true };
-    (declared.configure)(&Job { setup: &run, ..*job }).map_or(true, |protocol| protocol.counts_values())
+fn counts_values_with_roles(job: &Job<'_>, roles: &[&str], counts_values: fn(&Job<'_>) -> bool) -> bool {
+    let Ok(run) = roles::assign(job.setup.clone(), roles) else { return true };
+    counts_values(&Job { setup: &run, ..*job })
 }
 
 /// An actor that never writes to disk has a zero-sized record type.

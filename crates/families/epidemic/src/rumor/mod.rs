@@ -34,15 +34,15 @@ mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
+use quorate::fingerprint::run_with_fingerprints;
 use quorate::group_commit::declare_group_commit;
 use quorate::objects::register::Register;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
-pub const PROTOCOL: Protocol = Protocol {
-    run: &|job| quorate::fingerprint::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
-    ..Protocol::fast::<RumorMongering>()
-};
+pub const PROTOCOL: Protocol = Protocol { run: &|job| run_with_fingerprints(job, WITH_DIGESTS.run), ..WITH_DIGESTS };
+
+const WITH_DIGESTS: Protocol = Protocol::fast::<RumorMongering>();
 
 const NO_FABRICATION: &str = "no-invention";
 
