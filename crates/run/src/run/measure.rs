@@ -36,7 +36,7 @@ pub(super) fn metrics(
     let measure =
         |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
     let first_headline = metrics::COMMON.len() + metrics::leader_metrics(plan.protocol.0).len() + plan.protocol.metrics.len();
-    let run = HeadlineRun::of(outcome);
+    let run = inputs.headlines;
     let mut values = Vec::with_capacity(first_headline + metrics::headlines::HEADLINES.len());
     for (index, metric) in metrics::for_protocol(plan.protocol.0).enumerate().filter(|(index, _)| wanted.includes(*index)) {
         let value =
@@ -63,6 +63,7 @@ pub(super) fn extreme_latencies(plan: &Plan, setup: &Setup, outcome: &Outcome) -
 struct SharedInputs<'r> {
     plan: &'r Plan,
     messages: MessageCounts,
+    headlines: Option<HeadlineRun<'r>>,
     account: OnceCell<MessageAccount<'r>>,
     /// Availability on the majority and minority sides of partitions.
     sides: OnceCell<Sides>,
@@ -84,6 +85,7 @@ impl<'r> SharedInputs<'r> {
         SharedInputs {
             plan,
             messages: outcome.ledger.between_replicas(),
+            headlines: HeadlineRun::of(outcome),
             account: OnceCell::new(),
             sides: OnceCell::new(),
             fault_times: OnceCell::new(),
@@ -122,7 +124,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         || inputs.all_operations.get_or_init(|| ServiceTimeline::new(window.setup, outcome.operations.iter(), outcome.end()));
     let reads = || inputs.reads.get_or_init(|| service_of(Access::Read));
     let writes = || inputs.writes.get_or_init(|| service_of(Access::Write));
-    let headlines = || HeadlineRun::of(outcome);
+    let headlines = inputs.headlines;
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
@@ -151,14 +153,14 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "messages.per_node_max" => count(u64::from(outcome.busiest.1.sent) + u64::from(outcome.busiest.1.received)),
         "bytes.total" => count(messages.bytes),
         "bytes.per_op" => per_operation(messages.bytes, outcome),
-        "reads.messages" => headlines().and_then(|run| run.cost_of_read(|amount| amount.messages)),
-        "reads.bytes" => headlines().and_then(|run| run.cost_of_read(|amount| amount.bytes)),
+        "reads.messages" => headlines.and_then(|run| run.cost_of_read(|amount| amount.messages)),
+        "reads.bytes" => headlines.and_then(|run| run.cost_of_read(|amount| amount.bytes)),
         "reads.syncs" => {
-            headlines().filter(HeadlineRun::sees_forced_writes).and_then(|run| run.cost_of_read(|amount| amount.syncs))
+            headlines.filter(HeadlineRun::sees_forced_writes).and_then(|run| run.cost_of_read(|amount| amount.syncs))
         }
-        "other.messages" => headlines().map(|run| run.other_traffic(|amount| amount.messages)),
-        "other.bytes" => headlines().map(|run| run.other_traffic(|amount| amount.bytes)),
-        "other.syncs" => headlines().map(|run| run.outside_costs().syncs as f64),
+        "other.messages" => headlines.map(|run| run.other_traffic(|amount| amount.messages)),
+        "other.bytes" => headlines.map(|run| run.other_traffic(|amount| amount.bytes)),
+        "other.syncs" => headlines.map(|run| run.outside_costs().syncs as f64),
         "transport.resent_bytes" => outcome.ledger.transport.and_then(|tcp| count(tcp.resent_bytes)),
         "transport.timeouts" => outcome.ledger.transport.and_then(|tcp| count(tcp.timeouts)),
         "transport.handshakes" => outcome.ledger.transport.and_then(|tcp| count(tcp.handshakes)),

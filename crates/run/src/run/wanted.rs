@@ -52,8 +52,9 @@ impl WantedMetrics {
 
     /// Whether a wanted metric depends on which traffic is idle, which may take a longer run to tell.
     pub(super) fn has_traffic_by_purpose(&self, plan: &Plan) -> bool {
-        let mut metrics = metrics::for_protocol(plan.protocol.0).enumerate();
-        metrics.any(|(index, metric)| self.includes(index) && ["cost", "idle", "other"].contains(&group_of(metric.name)))
+        let WantedMetrics::Some(is_wanted) = self else { return true };
+        let mut metrics = metrics::for_protocol(plan.protocol.0).zip(is_wanted);
+        metrics.any(|(metric, is_wanted)| *is_wanted && ["cost", "idle", "other"].contains(&group_of(metric.name)))
     }
 
     pub(super) fn includes(&self, index: usize) -> bool {
