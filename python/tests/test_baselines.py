@@ -2,8 +2,10 @@
 
 import json
 import subprocess
+import unittest
 
 import quorate
+from effort import IS_THOROUGH, sample
 from test_classes import InFolder
 
 #: The planted mistake of each model, a seed of its swarm that shows it, and the check that it violates.
@@ -57,7 +59,7 @@ class Models(InFolder):
             self.assertAlmostEqual(mine[measure], known[measure], delta=0.1 * known[measure])
 
     def test_the_swarms_catch_textbook_bugs_in_their_first_seeds(self) -> None:
-        for index, (original, right, wrong, check) in enumerate(EDITS):
+        for index, (original, right, wrong, check) in enumerate(sample(1, EDITS)):
             with self.subTest(original, check=check):
                 self.output("new", f"edit{index}", "--from", original, "--protocol-in", "python")
                 model = self.folder / f"edit{index}/protocol.py"
@@ -80,6 +82,7 @@ class Models(InFolder):
         model.write_text(start + election + rest, encoding="utf-8")
         self.assertLess(self.mean_of_mine("hasty", "failover.leader", *settings), 0.3)
 
+    @unittest.skipUnless(IS_THOROUGH, "slow: the formula needs many nodes and several seeds")
     def test_the_model_of_gossip_needs_the_textbook_rounds(self) -> None:
         self.output("new", "rounds", "--from", "gossip", "--protocol-in", "python")
         settings = ["nodes=64", "faults=[]", "until=converged", "workload={updates={at='10ms',from=0}}"]

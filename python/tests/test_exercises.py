@@ -1,13 +1,12 @@
 """Tests the exercises of `quorate new --exercise`, their points, and `check --submissions`.
 
-With QUORATE_THOROUGH=1, the solutions run with all seeds, and the planned cases with more.
+With QUORATE_THOROUGH=1, all solutions and mistakes run, and with more seeds.
 """
 
 import csv
 import io
 import itertools
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -15,10 +14,9 @@ from typing import Any
 from xml.etree import ElementTree
 
 import quorate
+from effort import IS_THOROUGH, sample
 from test_classes import InFolder
 from test_protocols import EXAMPLES, needs_examples
-
-IS_THOROUGH = os.environ.get("QUORATE_THOROUGH") == "1"
 
 SOLUTIONS = {
     "broadcast": "broadcast.py",
@@ -274,7 +272,7 @@ class WithExercise(InFolder):
 class Ladders(WithExercise):
     def test_a_solution_gets_all_points(self) -> None:
         seeds = [] if IS_THOROUGH else ["--seeds=12"]
-        for exercise in SOLUTIONS:
+        for exercise in sample(1, SOLUTIONS):
             with self.subTest(exercise):
                 self.start(exercise)
                 self.put("task/protocol.py", solution_of(exercise))
@@ -283,7 +281,7 @@ class Ladders(WithExercise):
                 self.assertEqual([(score["points"], score["possible"]) for score in scores], [(5, 5), (5, 5)])
 
     def test_wrong_solutions_lose_points_with_the_default_seeds(self) -> None:
-        for exercise, mistakes in MISTAKES.items():
+        for exercise, mistakes in sample(1, MISTAKES.items()):
             starter, solution = self.start(exercise), solution_of(exercise)
             wrong = [(starter, "4-all-faults", ""), (starter + main_handler(exercise, "pass"), "1-calm", "")]
             wrong.append((starter + main_handler(exercise, SOLITARY[exercise]), "1-calm", ""))
@@ -298,7 +296,7 @@ class Ladders(WithExercise):
     def test_a_planned_case_catches_its_mistake_with_every_seed(self) -> None:
         for exercise, mistakes in PLANNED.items():
             self.start(exercise)
-            for (planned, check, changes), seed in itertools.product(mistakes, range(5000, 5005 if IS_THOROUGH else 5001)):
+            for (planned, check, changes), seed in itertools.product(sample(2, mistakes), range(5000, 5005 if IS_THOROUGH else 5001)):
                 with self.subTest(exercise, case=planned, change=changes[0], seed=seed):
                     number, case, *parameters = planned.split()
                     self.put("task/protocol.py", changed(solution_of(exercise), changes))

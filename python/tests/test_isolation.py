@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import quorate
+from effort import IS_THOROUGH
 from test_classes import JITTER, InFolder
 
 #: Each node sends what `draw` gives, so that decides the digest.
@@ -40,7 +41,6 @@ HIDDEN_STATES = {
 }
 
 WORKERS = {"embedded": {}, "ordinary": {"QUORATE_EMBED_PYTHON": "0"}}
-IS_THOROUGH = os.environ.get("QUORATE_THOROUGH") == "1"
 
 
 class WithSender(InFolder):

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import quorate
+from effort import IS_THOROUGH, sample
 from hypothesis import HealthCheck, Phase, example, given, settings
 from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
@@ -18,7 +19,7 @@ from test_protocols import failures, scenario
 
 # Each example starts the command, so it holds many values, and is not shrunk.
 quickly = settings(
-    max_examples=6,
+    max_examples=6 if IS_THOROUGH else 2,
     phases=[Phase.explicit, Phase.generate],
     deadline=None,
     derandomize=True,
@@ -160,7 +161,7 @@ class States(unittest.TestCase):
             self.assertIn(row["because"], ("", "converges, are-equal"), pair)
 
     def test_values_that_look_alike_agree_exactly_if_they_are_equal(self) -> None:
-        self.compare([(one, other) for group in ALIKE for one in group for other in group])
+        self.compare([(one, other) for group in sample(3, ALIKE) for one in group for other in group])
 
     @quickly
     @given(st.lists(st.tuples(values, values) | values.map(lambda one: (one, copy.deepcopy(one))), min_size=20, max_size=20))

@@ -3,6 +3,7 @@
 import os
 import unittest.mock
 
+from effort import sample
 from test_isolation import WORKERS, WithSender
 
 NUMPY = "import numpy as np\n"
@@ -101,7 +102,7 @@ class Sharing(WithSender):
         (self.folder / "helper.py").write_text(HELPER)
 
     def test_a_change_is_refused_and_named(self) -> None:
-        for way, (top, draw, name) in SHARED.items():
+        for way, (top, draw, name) in sample(8, SHARED.items()):
             with self.subTest(way):
                 self.sender(top, draw)
                 self.assertIn(name, self.call("run", status=2))
