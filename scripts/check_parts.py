@@ -129,7 +129,7 @@ MDBOOK = Need(
     "mdBook 0.5",
     '[[ $(mdbook --version) = "mdbook v0.5."* ]]',
     conda("mdbook", "mdbook=0.5")
-    + ' || cargo install --locked --root "$TOOLS/mdbook" mdbook@0.5.2',
+    + ' || cargo install --locked --root "$TOOLS/mdbook" mdbook@0.5.4',
     "mdbook/bin",
 )
 OMNIPAXOS = '--locked --target-dir "$TARGET/omnipaxos" --config profile.dev.opt-level=0'
@@ -317,10 +317,11 @@ PARTS = [
     ),
     Part(
         "gate",
-        "Measures the error rates of the gate, and runs the recipe for pull requests on each kind of starter.",
+        "Measures the error rates of the gate, and runs it and the recipe for pull requests on the templates.",
         [
             'scripts/check-gate "$QUORATE"',
             'scripts/check-recipe "$QUORATE"',
+            'scripts/check-templates "$QUORATE"',
             'scripts/check-templates "$QUORATE" --only "library=*" --only crate',
         ],
         (LINUX,),

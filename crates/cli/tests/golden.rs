@@ -1,5 +1,5 @@
 //! Golden tests of the README, the schema files, and the digests of the scenarios that belong to no family.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test cli golden::` updates the files. Say in the commit message why digests changed.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli -- --include-ignored golden::` updates the files. Say in the commit message why digests changed.
 
 use crate::common::{self, TestFolder, covers_all_golden_files};
 use regex_lite::Regex;

@@ -1,5 +1,5 @@
 //! Tests the manual as a whole: the catalogue, the pages of the families, the table of contents, links, and the commits of results.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test cli manual::` updates `docs/catalogue.md`, `docs/SUMMARY.md` and the pictures.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli -- --include-ignored manual::` updates `docs/catalogue.md`, `docs/SUMMARY.md` and the pictures.
 
 use crate::common::{TestFolder, assert_golden, check, covers_all_golden_files, file_names, root, run, sample, tables, words};
 use quorate_protocols::FAMILIES;

@@ -1,5 +1,5 @@
 //! Tests that `docs/reference.md` equals the output of `quorate schema --format markdown`, and covers every key and option.
-//! `QUORATE_BLESS=1 cargo test -p quorate --test cli reference::` updates the page.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test cli -- --include-ignored reference::` updates the page.
 
 use crate::common::{self, sample};
 use std::sync::LazyLock;

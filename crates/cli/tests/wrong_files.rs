@@ -1,5 +1,5 @@
 //! Golden tests of error messages. Each invalid scenario in `tests/wrong/` must be rejected at the position given in its first
-//! line. `tests/wrong-tables/` holds invalid tables. `QUORATE_BLESS=1 cargo test -p quorate --test cli wrong_files::` updates the
+//! line. `tests/wrong-tables/` holds invalid tables. `QUORATE_BLESS=1 cargo test -p quorate --test cli -- --include-ignored wrong_files::` updates the
 //! expected messages.
 
 use crate::common::{assert_golden, capture, file_names, is_thorough, quorate, root, sample};
