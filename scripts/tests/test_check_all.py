@@ -56,7 +56,7 @@ class CheckAll(unittest.TestCase):
         commands = " ".join(line for part in check_all.PARTS for line in part.commands)
         called = set(re.findall(r"scripts/([\w./-]+)", commands))
         self.assertEqual([name for name in called if not (SCRIPTS / name).exists()], [])
-        in_ci = {"check-golden", "check-layers", "check-manifests", "check-reports", "check-tables"}
+        in_ci = {"check-golden", "check-layers", "check-manifests", "check-toolchains", "check-reports", "check-tables"}
         needs_outside_data = {"check-histories"}
         checks = {path.name for path in SCRIPTS.glob("check-*")} - {"check-all"}
         self.assertEqual(checks - called - in_ci - needs_outside_data, set())
