@@ -103,7 +103,21 @@ class Toolchains(unittest.TestCase):
             self.check(workflow("run: cargo test", image=f"rust:{tag}-bookworm"), f"test.yml:6: names Rust {tag};")
         self.check(workflow("run: npm test", image="node:26"))
         self.check(workflow("run: npm test", image="node:24"), "names Node.js 24")
-        self.check({"Dockerfile": "FROM rust:1.95\n"}, "Dockerfile:1: names Rust 1.95")
+        self.check({"Dockerfile": "FROM rust:1.95\nRUN cargo build\n"}, "Dockerfile:1: names Rust 1.95")
+
+    def test_files_that_name_only_a_version(self) -> None:
+        toolchain = '[toolchain]\nchannel = "{}"\nprofile = "minimal"\n'
+        self.check({"a/rust-toolchain.toml": toolchain.format("1.100"), ".nvmrc": "v26.1.0\n"})
+        self.check({"a/rust-toolchain.toml": toolchain.format("1.95")}, "rust-toolchain.toml:2: names Rust 1.95")
+        self.check({"a/rust-toolchain": "stable\n"}, "names Rust stable")
+        self.check({".nvmrc": "22\n"}, "names Node.js 22")
+
+    def test_an_action_may_select_rust(self) -> None:
+        self.check(workflow("uses: dtolnay/rust-toolchain@1.100", "run: cargo test"))
+        self.check(workflow("uses: dtolnay/rust-toolchain@1.95", "run: cargo test"), "names Rust 1.95")
+
+    def test_a_line_is_reported_once(self) -> None:
+        self.check(workflow("run: rustup toolchain install 1.95 && rustup default 1.95"), "names Rust 1.95")
 
     def test_node_version(self) -> None:
         setup = "uses: actions/setup-node@v7\n        with:\n          node-version: "
