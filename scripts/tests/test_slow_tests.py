@@ -29,3 +29,9 @@ class SlowTests(unittest.TestCase):
             with self.subTest(name), redirect_stdout(io.StringIO()) as output:
                 self.assertEqual(script.report([timings[name]], 0.5), status)
                 self.assertIn(text, output.getvalue())
+
+    def test_a_program_without_a_harness_is_one_test(self) -> None:
+        folder = folder_with(self, {"program": "#!/bin/sh\nexit $#\n"})
+        (folder / "program").chmod(0o755)
+        [test] = script.list_tests(folder / "program", folder)
+        self.assertEqual((test.name, script.measure(test).has_passed), ("program", True))
