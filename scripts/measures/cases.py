@@ -146,7 +146,9 @@ def measure_traffic(quorate: str, scenario: Json, report: Json, tables: Tables, 
         raise Unsuitable("a continuation would draw other faults")
     # Drawn clients always have an `until`.
     continued = scenario | {"duration": f"{round(end * SECOND)}ns", "until": "duration"}
-    longer = tables_of(quorate, continued, file.with_stem("continued"))
+    longer = tables_of(quorate, continued, file.with_stem("continued")).until_duration()
+    if any(fault.at_ns >= tables.run.length for fault in longer.faults):
+        raise Unsuitable("a continuation would have further faults")
     return Traffic(tables, kinds, is_quiescent, Traffic(longer, kinds, is_quiescent))
 
 
@@ -210,16 +212,15 @@ def compare(quorate: str, random: Random, listed: Json, file: Path, outcome: Out
         metrics["op.delays"] = None
     for metric, value in metrics.items():
         outcome.compare(metric, metric, report["metrics"][metric], value)
-    evaluator = Evaluator(tables)
-    compare_headlines(scenario, report, evaluator, outcome)
+    early, whole = Evaluator(tables.until_duration()), Evaluator(tables.until_rest())
+    compare_headlines(scenario, report, whole, outcome)
     try:
-        compare_traffic(report, measure_traffic(quorate, scenario, report, tables, file), outcome)
+        compare_traffic(report, measure_traffic(quorate, scenario, report, early.tables, file), outcome)
     except Unsuitable as reason:
         outcome.unknown[f"cost and idle traffic: {reason}"] = 1
     for key, measure in measures.items():
-        outcome.compare(
-            f"{measure.function}()", str(measure), report["metrics"][key], evaluator.value(measure)
-        )
+        value = (whole if measure.reaches_rest else early).value(measure)
+        outcome.compare(f"{measure.function}()", str(measure), report["metrics"][key], value)
 
 
 def run_case(quorate: str, number: int, folder: Path) -> Outcome:

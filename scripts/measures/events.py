@@ -59,6 +59,13 @@ class Measure:
     share: int | None = None
     statistic: str = ""
 
+    @property
+    def reaches_rest(self) -> bool:
+        events = self.events or self
+        is_whole = events.during is None or (events.during.start, events.during.end) == (0, None)
+        has_outcomes = events.function == "operations" and is_whole
+        return has_outcomes or self.function in ("spread", "catch_up", "first")
+
     def __str__(self) -> str:
         arguments = [str(self.events)] if self.events else []
         for field in fields(self)[2:]:

@@ -49,7 +49,6 @@ def outcomes(tables: Tables) -> Values:
         "ops.unknown": statuses["unknown"] + statuses["open"],
         "ops.retries": sum(o.attempts - 1 for o in operations),
         "ops.redirects": sum(o.redirects for o in operations),
-        "ops.throughput": ratio(statuses["ok"], seconds(tables.run.end_ns)),
         "op.delays": mean([o.delays for o in operations if o.answered]),
         **latencies("op.latency", operations, p50=50, p99=99, max=100),
     }
@@ -72,5 +71,12 @@ def window(tables: Tables) -> Values:
 
 
 def general_metrics(tables: Tables) -> Values:
-    clients = outcomes(tables) | window(tables) | availability(tables)
-    return costs(tables) | clients | convergence(tables)
+    early, whole = tables.until_duration(), tables.until_rest()
+    successes = sum(o.ok for o in early.operations)
+    at_duration = {
+        **costs(early),
+        **window(early),
+        "ops.throughput": ratio(successes, seconds(early.run.end_ns)),
+        "convergence.coverage": convergence(early)["convergence.coverage"],
+    }
+    return outcomes(whole) | availability(whole) | convergence(whole) | at_duration

@@ -1,7 +1,7 @@
 """Reads the tables of docs/event-tables.md. All times are nanoseconds."""
 
 import csv
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -135,6 +135,7 @@ class Period:
 class Run:
     duration_ns: int
     end_ns: int
+    rest_ns: int = 0
     stopped: str = "duration"
     digest: str = ""
     protocol: str = ""
@@ -146,6 +147,10 @@ class Run:
     @property
     def length(self) -> int:
         return self.duration_ns if self.stopped == "quiet" else self.end_ns
+
+
+R = TypeVar("R", bound=Row)
+E = TypeVar("E", Message, Operation, Sync)
 
 
 @dataclass
@@ -162,6 +167,38 @@ class Tables:
     syncs: list[Sync] = field(default_factory=list)
     updates: list[Update] = field(default_factory=list)
     states: list[State] = field(default_factory=list)
+
+    def until_rest(self) -> "Tables":
+        """The tables as those of a run that was planned to end at its rest."""
+        if self.run.rest_ns <= self.run.length:
+            return self
+        return replace(self, run=replace(self.run, end_ns=self.run.rest_ns, stopped="duration"))
+
+    def until_duration(self) -> "Tables":
+        """The tables without what happened after the duration."""
+        end = self.run.length
+        if self.run.rest_ns <= end:
+            return self
+
+        def cut(rows: list[R]) -> list[R]:
+            return [row for row in rows if row.at_ns < end]
+
+        def reopen(row: E, **state: Any) -> E:
+            if row.end_ns < end:
+                return row
+            return replace(row, end_seq=MISSING, end_ns=MISSING, **state)
+
+        return replace(
+            self,
+            messages=[reopen(m, fate="pending") for m in cut(self.messages)],
+            operations=[reopen(o, status="open") for o in self.operations],
+            facts=cut(self.facts),
+            faults=cut(self.faults),
+            idle_faults=cut(self.idle_faults),
+            syncs=[reopen(s, status="open") for s in cut(self.syncs)],
+            updates=cut(self.updates),
+            states=cut(self.states),
+        )
 
     def sent(self) -> list[Message]:
         """The messages of `messages.total`."""

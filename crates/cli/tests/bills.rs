@@ -287,16 +287,17 @@ fn a_statistic_over_seeds_is_explained_by_a_seed_that_misses_it() {
 
 #[test]
 fn a_run_without_the_wait_says_so() {
+    let paused = "--set faults=[{at='1001ms',pause=0}]";
     let folder = folder(LOADED);
     for (flags, message) in [
         ("--operation 3", "has 3 operations"),
         ("--operation fastest", "slowest, all"),
         ("--operation all --when", "cannot be used with"),
-        ("--operation all --set duration=1002ms", "no operation was answered"),
+        (&format!("--operation all {paused}"), "no operation was answered"),
     ] {
         check(&folder.run(&words(&format!("why s.toml {flags}"))), 2, &[message]);
     }
-    check_path(&folder, "s.toml --operation 0 --set duration=1002ms", "2 unanswered");
+    check_path(&folder, &format!("s.toml --operation 0 --set duration=1002ms {paused}"), "1 unanswered");
 }
 
 #[test]

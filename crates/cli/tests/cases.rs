@@ -176,11 +176,10 @@ fn provisos_apply_to_comparisons_and_cases() {
 #[test]
 #[ignore = "slow unless the command is optimised"]
 fn runs_that_never_converge_do_not_flatter_their_case() {
-    for (duration, statistic, expected) in
-        [("20ms", "mean", "failed"), ("20ms", "median", "failed"), ("250ms", "mean", "undecided")]
-    {
-        let folder =
-            folder(&format!("cases.cut.duration = '{duration}'\nexpect.x = '{statistic}(convergence.time) of cut <= 2 * quick'"));
+    for (end, statistic, expected) in [("20ms", "mean", "failed"), ("20ms", "median", "failed"), ("250ms", "mean", "undecided")] {
+        let folder = folder(&format!(
+            "cases.cut.faults = [{{ at = '{end}', pause = 'all' }}]\nexpect.x = '{statistic}(convergence.time) of cut <= 2 * quick'"
+        ));
         let comparison = &document(&folder, "run cases.toml --vary case=quick,cut")["comparisons"][0];
         assert_eq!(comparison["verdict"], expected, "{comparison}");
     }

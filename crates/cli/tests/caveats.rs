@@ -3,7 +3,7 @@
 use crate::common::{TestFolder, assert_contains, collapse_whitespace, items, sample, words};
 use serde_json::Value;
 
-/// Some runs end before they converge, and in some, node 5 receives nothing after 280ms.
+/// Some runs are paused before they converge, and in some, node 5 receives nothing after 280ms.
 const SOME: &str = r#"schema = 2
 name = "some"
 duration = "330ms"
@@ -12,7 +12,7 @@ seed = 101
 protocol.gossip = { mode = "push", fanout = 1, interval = "50ms" }
 network.latency = { uniform = ["1ms", "20ms"] }
 workload.updates = { at = "10ms", from = 0 }
-faults = [{ at = "280ms", when = { received = "push", by = 5 }, for = "1ms", pause = "there" }]
+faults = [{ at = "280ms", when = { received = "push", by = 5 }, for = "1ms", pause = "there" }, { at = "329999us", pause = "all" }]
 "#;
 
 /// 19 of the first 40 runs never converge.
@@ -23,6 +23,7 @@ nodes = 100
 protocol.gossip = { mode = "push", fanout = 3, interval = "1s" }
 network.latency = { lognormal = { median = "5ms", p99 = "40ms" } }
 workload.updates = { at = "1500ms", from = 0 }
+faults = [{ at = "4999999us", pause = "all" }]
 "#;
 
 /// The longer timeouts elect the first leader only after its crash is due.
@@ -179,7 +180,9 @@ fn all_commands_give_the_same_value_and_caveats() {
         others.extend(case.map(|case| ("check", check["files"][0]["cases"][case]["estimate"].clone())));
         for (place, other) in others {
             for key in ["is", "text", "exceeds", "runs", "unfinished", "undefined", "caveats"] {
-                assert_eq!(other[key], estimate[key], "{key} of {text} in {place}");
+                // A run goes on until its wait has missed a bound.
+                let has_waited_longer = place == "check" && estimate["is"] == "never" && ["text", "exceeds"].contains(&key);
+                assert!(has_waited_longer || other[key] == estimate[key], "{key} of {text} in {place}: {other}, not {estimate}");
             }
         }
 
@@ -212,7 +215,7 @@ fn unfinished_runs_rank_above_every_number() {
     assert_contains(&svg, &["&gt; 3.5"]);
     assert_eq!(["runs", "unfinished", "y"].map(|name| column_of(&folder.read("y.csv"), name).remove(1)), ["40", "19", "inf"]);
 
-    folder.run(&words("sweep s.toml --seeds 40 --vary nodes=100 --out sweep")).with_status(3);
+    folder.run(&words("sweep s.toml --seeds 40 --vary nodes=100 --out sweep")).success();
     assert_contains(&folder.read("sweep/summary.md"), &["> 3.5s", "19 of 40 runs unfinished"]);
     let summary = folder.read("sweep/summary.csv");
     assert!(summary.lines().any(|line| line.contains(",convergence.time,") && line.ends_with(",inf,false,19,3.5,")), "{summary}");
@@ -324,7 +327,9 @@ fn an_unfinished_maximum_exceeds_every_finished_run() {
     let updates = "workload.updates = { at = '10ms', from = 'all', count = 3, every = '50ms' }\nnetwork.client-latency = { uniform = ['1ms', '200ms'] }";
     let folder = TestFolder::with(
         "s.toml",
-        SOME.replace("workload.updates = { at = \"10ms\", from = 0 }", updates).replace("330ms", "600ms"),
+        SOME.replace("workload.updates = { at = \"10ms\", from = 0 }", updates)
+            .replace("330ms", "600ms")
+            .replace("329999", "599999"),
     );
     let report = folder.json(&words("run s.toml --seeds 20 --out runs"));
     let runs: Vec<Value> = folder.read("runs/runs.jsonl").lines().map(|line| line.parse().unwrap()).collect();
@@ -361,7 +366,9 @@ fn a_table_judges_the_value_that_it_shows() {
 fn a_slowdown_is_a_regression_even_if_more_runs_finish() {
     let folder = TestFolder::with("s.toml", SOME);
     folder.run(&words("run s.toml --seeds 40 --out few"));
-    folder.run(&words("run s.toml --seeds 40 --out all --set duration=9s --set protocol.gossip.interval=500ms"));
+    folder.run(&words(
+        "run s.toml --seeds 40 --out all --set duration=9s --set faults[1].at=8999ms --set protocol.gossip.interval=500ms",
+    ));
     let output = folder.run(&words("diff few all --metric convergence.time --format json"));
     let metric = output.json()["points"][0]["metrics"][0].take();
     assert!(metric["change"][0].as_f64().is_some_and(|low| low > 0.0), "the complete pairs are slower: {metric}");

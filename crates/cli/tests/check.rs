@@ -13,13 +13,17 @@ impl TestFolder {
     }
 }
 
+fn paused_from(time: &str) -> String {
+    format!("faults=[{{ at = '{time}', pause = 'all' }}]")
+}
+
 /// An expectation about the rate of a check allows single runs to fail it.
 #[test]
 fn a_check_may_fail_within_its_expected_rate() {
     let folder = TestFolder::new();
     let verdict_for = |min_rate: &str| {
         folder.write_scenario("lossy.toml", &format!("mostly = \"rate(converges) >= {min_rate}\""), effort(50, 200));
-        let report = folder.json(&["check", "lossy.toml", "--set", "network.loss=0.5", "--set", "duration=400ms"]);
+        let report = folder.json(&["check", "lossy.toml", "--set", "network.loss=0.5", "--set", &paused_from("400ms")]);
         (report["files"][0]["cases"][0]["verdict"].as_str().unwrap().to_string(), report["failed"].as_u64().unwrap())
     };
     assert_eq!(verdict_for("10%"), ("held".to_string(), 0));
@@ -203,7 +207,7 @@ fn diff_compares_runs_with_equal_seeds() {
     run("a", &[]);
     run("same", &[]);
     run("slow", &["--set", "protocol.gossip.interval=150ms"]);
-    run("short", &["--set", effort("duration=50ms", "duration=150ms")]);
+    run("short", &["--set", &paused_from(effort("50ms", "150ms"))]);
     run("other", &["--seed", "5000"]);
     let diff = |before: &str, after: &str, extra_args: &[&str]| folder.run(&[&["diff", before, after], extra_args].concat());
     let same = diff("a", "same", &[]);

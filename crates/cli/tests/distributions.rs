@@ -93,7 +93,7 @@ fn a_fast_broadcast_has_a_curve_through_its_arrival_times() {
 #[test]
 fn arrivals_pool_the_seeds_and_unreached_nodes_keep_the_curve_down() {
     let folder = TestFolder::with("s.toml", FLOOD);
-    let lossy = "--set network.loss=0.4";
+    let lossy = "--set network.loss=0.4 --set faults=[{at='2900ms',pause='all'}]";
     let times = [1, 2, 3].map(|seed| arrival_times(&folder, &format!("{lossy} --seed {seed}"), 40)).concat();
     let (svg, data) = draw(&folder, &format!("s.toml {lossy} --seed 1 --seeds 3 --over nodes"), &[]);
     let missing_count = times.iter().filter(|time| time.is_infinite()).count();
@@ -118,7 +118,7 @@ fn messages_and_the_traffic_of_nodes_are_those_of_the_event_table() {
     let folder = TestFolder::with("s.toml", FLOOD);
     let lossy = "--set network.loss=0.4";
     let mut messages = event_table(&folder, lossy, "messages");
-    messages.retain(|row| row["role"] != "client");
+    messages.retain(|row| row["role"] != "client" && number(row, "at_ns") < 3e9);
     let latency = |row: &Row| row["arrival_ns"].parse().map_or(f64::INFINITY, |at: f64| (at - number(row, "at_ns")) / 1e9);
     let (_, data) = draw(&folder, &format!("s.toml {lossy} --over messages"), &[]);
     assert_is_distribution(&line(&data, "all"), &Vec::from_iter(messages.iter().map(latency)));

@@ -257,7 +257,7 @@ fn a_base_that_does_not_fit_leaves_the_check_undecided() {
 
 /// Each seed has one chance to pass the update on.
 const ONE_CHANCE: &str = "schema = 2\nname = 's'\nduration = '60s'\nnodes = 2
-protocol.best-effort-broadcast = { resend = '100s', adaptive-resend = false }
+protocol.best-effort-broadcast = { resend = '100s', adaptive-resend = false }\nfaults = [{ at = '59s', pause = 'all' }]
 network.latency = { uniform = ['100ms', '110ms'] }\nworkload.updates = { at = '1s', from = 0 }\n";
 
 #[test]

@@ -77,10 +77,7 @@ fn check_too_short(scenario: &str, settings: &[&str], name: &str) {
 #[test]
 #[ignore = "slow unless the command is optimised"]
 fn no_protocol_is_accused_because_clients_ran_until_the_end() {
-    let mut undecided_count = 0;
-    let protocols = common::simulated_protocols();
-    let sampled = sample(4, &protocols);
-    for protocol in &sampled {
+    for protocol in sample(4, &common::simulated_protocols()) {
         let name = protocol["name"].as_str().unwrap();
         // This type loses concurrent additions by design.
         if name == "read-add-write" {
@@ -88,26 +85,18 @@ fn no_protocol_is_accused_because_clients_ran_until_the_end() {
         }
         let report = run(BUSY, &[&format!("protocol={name}"), "nodes=7"]);
         assert_ne!(report["verdict"], "failed", "{name}: {}", report["checks"]);
-        undecided_count += usize::from(report["verdict"] == "undecided");
     }
-    assert!(undecided_count >= 30 * sampled.len() / protocols.len(), "only {undecided_count} protocols were still at work");
 }
 
 #[test]
 fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
-    let nemesis = r#"nemesis={ quiet = "1ms", crash = { every = "300ms", lasts = "100ms" } }"#;
     let backlog =
         ["protocol={hotstuff={batch=1}}", "duration=15s", "workload.clients[0].until=2s", "workload.clients[0].timeout=1s"];
     let cases = [
-        (&[][..], "converges"),
-        (&[nemesis], "converges"),
-        (&["protocol=or-set"], "nothing-lost"),
-        (&["protocol=causal-broadcast"], "agreement"),
-        (&["protocol=gossip", "duration=20ms", "workload.clients[0].at=0s"], "converges"),
-        (&["protocol=gossip", "hosts.service=100ms"], "converges"),
+        (&["protocol=gossip", "hosts.service=100ms"][..], "converges"),
+        (&["protocol=or-set", "hosts.service=100ms"], "nothing-lost"),
         (&backlog, "termination"),
-        (&["expect.all=answered"], "answered"),
-        (&["expect.all=answered", "workload.clients[0].timeout=3s"], "answered"),
+        (&["expect.all=answered", "hosts.service=10ms"], "answered"),
     ];
     for (settings, name) in sample(1, cases) {
         check_too_short(BUSY, settings, name);
@@ -122,9 +111,10 @@ fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
-fn a_bound_on_convergence_is_undecided_only_while_clients_send() {
-    for bound in sample(1, ["convergence.time <= 1ms", "p50(convergence.time) <= 1ms", "updates.lost == 0"]) {
-        for (until, status) in [("2s", 3), ("1990ms", 1)] {
+fn a_bound_on_convergence_is_decided_whether_or_not_clients_send() {
+    let cases = [("convergence.time <= 1ms", 1), ("p50(convergence.time) <= 1ms", 1), ("updates.lost == 0", 0)];
+    for (bound, status) in sample(1, cases) {
+        for until in ["2s", "1990ms"] {
             let settings = [&format!("expect.soon={bound}"), &format!("workload.clients[0].until={until}"), "protocol=gossip"];
             for seeds in ["1", "3"] {
                 let output = TestFolder::with("s.toml", BUSY).run(&args(&["run", "s.toml", "--seeds", seeds], &settings));
@@ -209,7 +199,7 @@ fn an_expected_check_is_judged_even_if_the_protocol_does_not_promise_it() {
 
 #[test]
 fn an_undecided_result_is_not_called_a_failure() {
-    let output = TestFolder::with("s.toml", BUSY).run(&args(&["run", "s.toml"], &["protocol=or-set"]));
+    let output = TestFolder::with("s.toml", BUSY).run(&args(&["run", "s.toml"], &["protocol=or-set", "hosts.service=100ms"]));
     common::check(&output, 3, &[]);
     assert_contains(&collapse_whitespace(&output.stdout), &["is undecided, and 1 more undecided result", WORDING.too_short]);
     assert!(!output.stdout.contains("fail") && !output.stdout.contains("violated"), "{}", output.stdout);

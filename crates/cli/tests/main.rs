@@ -73,6 +73,7 @@ mod reference;
 mod report;
 mod request_traces;
 mod reservations;
+mod rest;
 mod result_folders;
 mod saved_files;
 mod schema;

@@ -159,7 +159,7 @@ fn all_commands_give_the_same_values() {
 #[test]
 #[ignore = "slow unless the command is optimised"]
 fn runs_that_never_converge_are_slow_and_are_counted() {
-    let folder = TestFolder::with("s.toml", SCENARIO.replace("300ms", "60ms"));
+    let folder = TestFolder::with("s.toml", format!("{SCENARIO}faults = [{{ at = '60ms', pause = 'all' }}]"));
     folder.run(&words("run s.toml --seeds 8 --out runs"));
     let times: Vec<f64> = metrics_of_runs(&folder).iter().filter_map(|metrics| metrics["convergence.time"].as_f64()).collect();
     let (missing, fast) = (8 - times.len(), times.iter().filter(|time| **time <= 0.04).count() as f64 / 8.0);

@@ -1,13 +1,10 @@
 //! Tests that commands leave out the work that nobody has asked for.
 
 use crate::common::{assert_contains, collapse_whitespace, items, json, run, words};
-use quorate_harness::registry::Protocol;
-use quorate_protocols::epidemic::flooding;
 use quorate_protocols::registry;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::{Files, Source};
-use std::sync::atomic::{AtomicU64, Ordering};
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
@@ -46,22 +43,14 @@ fn why_tries_fewer_other_seeds_of_a_long_run() {
 /// A message is lost, and its timer of an hour makes the quiet period after the run last for hours.
 #[test]
 fn a_quiet_period_takes_no_samples() {
-    static LONGEST_DURATION: AtomicU64 = AtomicU64::new(0);
-    static WATCHED: Protocol = Protocol {
-        run: &|job| {
-            let report = (flooding::PROTOCOL.run)(job)?;
-            LONGEST_DURATION.fetch_max(job.setup.duration, Ordering::Relaxed);
-            assert!(report.outcome.samples.len() <= 3, "{} samples", report.outcome.samples.len());
-            Ok(report)
-        },
-        ..flooding::PROTOCOL
-    };
     let text = "name = 'flood'\nduration = '3s'\nnodes = 5\nprotocol.flooding-broadcast.resend = '1h'\n\
-        network = { latency = { uniform = ['5ms', '15ms'] }, loss = 0.1 }\nworkload.updates = { at = '1s', from = 0 }\n\
+        network = { latency = { uniform = ['5ms', '15ms'] }, loss = 0.5 }\nworkload.updates = { at = '1s', from = 0 }\n\
         monitoring.interval = '1s'\n";
     let source = Source { name: "flood.toml".to_string(), bytes: text.as_bytes() };
-    let plan = parse_with(&registry::builtin().replacing(&WATCHED), &source, &[], &Files::default()).unwrap();
-    let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
+    let plan = parse_with(&registry::builtin(), &source, &[], &Files::default()).unwrap();
+    let runs = (1..=20).map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap());
+    let report = runs.max_by_key(|report| report.whole().end()).unwrap();
+    assert!(report.whole().end().0 > 100 * plan.duration, "the run must be continued for long");
     assert_eq!(report.outcome.samples.len(), 3);
-    assert!(LONGEST_DURATION.load(Ordering::Relaxed) > 100 * plan.duration, "the run must be continued for long");
+    assert!(report.whole().samples.len() <= 3);
 }

@@ -339,9 +339,10 @@ expect = { once = "commit.transactions == 1", refused = "ops.refused == 1" }"#,
 fn reports_of_many_runs_name_the_first_undecided_seed() {
     let folder = scenario(
         r#"duration = "1s"
-nodes = 30
+nodes = 3
 seed = 7
 protocol.gossip.interval = "1s"
+network.latency = "1h"
 workload.updates = [{ at = "900ms", from = 0 }]
 expect.converges = "converges"
 ci.seeds = 3"#,

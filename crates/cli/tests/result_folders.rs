@@ -245,6 +245,14 @@ fn a_named_figure_is_that_of_its_flags_and_an_edit_runs_nothing() {
 }
 
 #[test]
+#[ignore = "slow unless the command is optimised"]
+fn a_distribution_from_the_runs_of_a_sweep_is_that_of_repeated_runs() {
+    let folder = project("[figures.wait]\nkind = 'latency'\n");
+    succeed(&folder, SWEEP);
+    assert_eq!(folder.read("out/figures/wait.svg"), succeed(&folder, "plot out --kind latency").stdout);
+}
+
+#[test]
 fn figures_change_no_run_and_replace_no_file_of_the_user() {
     let figures = format!("{FIGURE}[figures.wait]\nkind = 'latency'\n");
     let folder = project(&figures);

@@ -9,6 +9,8 @@ const GOSSIP: &str = "duration = '60s'\nuntil = 'converged'\nnodes = 10\nprotoco
 /// An operation takes 10ms.
 const RAFT: &str = "duration = '3s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\nnetwork.latency = '5ms'\n\
     workload.clients = [{ count = 2, rate = '20/s', at = '500ms', until = '2500ms', timeout = '100ms' }]\n";
+/// The run cannot go on until these clients give up.
+const PATIENT: &str = "workload.clients.timeout=10h";
 const PAUSE: &str = "faults=[{ at = '1s', for = '1200ms', pause = 'all' }]";
 const CRASH: &str = "faults=[{ at = '1s', for = '1400ms', crash = 'all' }]";
 
@@ -160,7 +162,7 @@ fn statistics_over_runs_count_unanswered_operations_in_every_command() {
 #[test]
 #[ignore = "slow unless the command is optimised"]
 fn an_operation_in_flight_counts_once_it_has_outwaited_the_bound() {
-    let patient = ["workload.clients.timeout=10s", "faults=[{ at = '2s', pause = 'all' }]"];
+    let patient = [PATIENT, "faults=[{ at = '2s', pause = 'all' }]"];
     let cases = [
         ("op.latency_max <= 500ms", 1, ""),
         ("op.latency_max <= 1100ms", 0, ""),
@@ -269,7 +271,7 @@ fn no_update_counts_as_kept_unless_the_protocol_reports_it() {
 }
 
 #[test]
-fn hung_operations_leave_a_count_of_operations_undecided() {
+fn hung_operations_count_once_their_clients_give_up() {
     let claims = ["operations(status = unknown) == 0", "operations(status = ok) / operations() >= 99%"];
     let busy = [
         "workload.clients.timeout=10s",
@@ -279,7 +281,8 @@ fn hung_operations_leave_a_count_of_operations_undecided() {
     ];
     check(RAFT, "run", &busy, &claims.map(|claim| (claim, 0, "")));
     let stuck = [busy[0], "faults=[{ at = '2s', pause = 'all' }]"];
-    check(RAFT, "run", &stuck, &claims.map(|claim| (claim, 3, "a wait was cut off")));
+    check(RAFT, "run", &stuck, &claims.map(|claim| (claim, 1, "")));
+    check(RAFT, "run", &[PATIENT, stuck[1]], &claims.map(|claim| (claim, 3, "a wait was cut off")));
 }
 
 #[test]

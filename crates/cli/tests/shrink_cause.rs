@@ -2,7 +2,7 @@
 //! the setting that caused the failure is restored.
 
 use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, items, sample, words};
-use serde_json::{Value, json};
+use serde_json::json;
 
 const GOSSIP: &str = r#"schema = 1
 name = "gossip"
@@ -176,10 +176,10 @@ fn an_operation_that_the_end_cuts_off_is_another_failure() {
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
-fn a_run_that_ends_before_convergence_is_lengthened_to_measure_it() {
+fn a_run_that_converges_after_its_duration_keeps_its_cause() {
     let folder = TestFolder::with_bound(&GOSSIP.replace("8s", "2s"), "convergence.time <= 500ms");
     let slow = "--set protocol.gossip.interval=1s";
-    assert_eq!(folder.json(&words(&format!("run large.toml {slow}")))["metrics"]["convergence.time"], Value::Null);
+    assert!(folder.json(&words(&format!("run large.toml {slow}")))["metrics"]["rest.time"].as_f64() > Some(0.0));
     folder.shrink(&format!("{slow} --property bound"));
     assert!(folder.check_cause("convergence.time", "protocol.gossip.interval=100ms") > 0.5);
 }

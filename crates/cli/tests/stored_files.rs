@@ -13,7 +13,8 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-const RELEASE: &str = "30ebe447f";
+/// The last one writes new cases.
+const RELEASES: [&str; 2] = ["30ebe447f", "988a9c074"];
 
 /// The only case at the small size.
 const SMALL_CASE: &str = "unfinished-runs";
@@ -142,10 +143,10 @@ fn stored() -> PathBuf {
 }
 
 /// Writes the files of a case from its scenario. The command under test must be that of the release.
-fn store(case: &Path) {
+fn store(release: &str, case: &Path) {
     let folder = TestFolder::with("s.toml", fs::read(case.join("s.toml")).unwrap());
     let version = folder.run(&["--version"]).success();
-    assert!(version.contains(RELEASE) && !version.contains("modified"), "set QUORATE_TESTED to a build of {RELEASE}");
+    assert!(version.contains(release) && !version.contains("modified"), "set QUORATE_TESTED to a build of {release}");
     for command in WRITING_COMMANDS {
         let output = folder.run(&words(command));
         assert!([0, 1, 3].contains(&output.status), "{}", output.stderr);
@@ -160,14 +161,14 @@ fn store(case: &Path) {
 }
 
 /// The lines of `changes.tsv` for one case. What only this version shows is no change.
-fn changes(case: &str) -> String {
-    let folder = stored().join(RELEASE).join(case);
+fn changes(release: &str, case: &str) -> String {
+    let folder = stored().join(release).join(case);
     let (released, current) = (fs::read_to_string(folder.join("shown.tsv")).unwrap(), Shown::of(&folder));
     let mut changes = String::new();
     for (name, before) in released.lines().map(|line| line.split_once('\t').unwrap()) {
         let now = current.0.get(name).map_or("absent", String::as_str);
         if now != before {
-            changes += &format!("{case}\t{name}\t{before}\t{now}\n");
+            changes += &format!("{release}\t{case}\t{name}\t{before}\t{now}\n");
         }
     }
     changes
@@ -175,18 +176,19 @@ fn changes(case: &str) -> String {
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
-fn the_files_of_the_release_show_what_they_showed_unless_a_change_is_listed() {
-    let cases = file_names(&stored().join(RELEASE));
+fn the_files_of_releases_show_what_they_showed_unless_a_change_is_listed() {
+    let cases_of = |release| file_names(&stored().join(release)).into_iter().map(move |case| (release, case));
+    let [first_release, last_release] = RELEASES;
     if std::env::var_os("QUORATE_STORE").is_some() {
-        cases.iter().for_each(|case| store(&stored().join(RELEASE).join(case)));
+        return cases_of(last_release).for_each(|(release, case)| store(release, &stored().join(release).join(case)));
     }
     if !covers_all_golden_files() {
         let listed = fs::read_to_string(stored().join("changes.tsv")).unwrap();
-        let of_case = listed.split_inclusive('\n').filter(|line| line.split('\t').next() == Some(SMALL_CASE));
-        return assert_eq!(changes(SMALL_CASE), of_case.collect::<String>());
+        let of_case = listed.split_inclusive('\n').filter(|line| line.split('\t').take(2).eq([first_release, SMALL_CASE]));
+        return assert_eq!(changes(first_release, SMALL_CASE), of_case.collect::<String>());
     }
-    let changes: String = cases.iter().map(|case| changes(case)).collect();
-    assert_golden(&stored().join("changes.tsv"), &format!("case\tvalue\tin {RELEASE}\tnow\n{changes}"));
+    let changes: String = RELEASES.into_iter().flat_map(cases_of).map(|(release, case)| changes(release, &case)).collect();
+    assert_golden(&stored().join("changes.tsv"), &format!("release\tcase\tvalue\tthen\tnow\n{changes}"));
 }
 
 /// A certificate hashes the `Debug` text of messages, facts and timers, which no golden digest covers.
@@ -224,9 +226,10 @@ fn a_certificate_whose_run_a_correction_changes_names_it() {
             let folder = TestFolder::with("run.json", fs::read(certificates.join(&name)).unwrap());
             let output = folder.run(&words("verify run.json --format json"));
             assert_eq!(output.status, 3, "{name}");
-            // The later correction of Multi-Paxos can change that run too.
+            // The later correction of Multi-Paxos can change that run too, and going on until the rest can change any check.
             let expected = name.replace("paxos-rivals", "paxos-rivals lost-commands");
-            assert_eq!(names(&output.json()["corrections"], "name") + ".json", expected);
+            let corrections = names(&output.json()["corrections"], "name");
+            assert_eq!(corrections.trim_end_matches(" run-to-rest").to_string() + ".json", expected);
         }
     }
 }

@@ -31,9 +31,18 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
+fn a_swarm_does_not_pass_by_waiting() {
+    check_report(&run(&words("run raft/late-swarm --seed 91000004")), 1, &["expected rest.time == 0s"]);
+}
+
+#[test]
+#[ignore = "slow unless the command is optimised"]
 fn a_run_that_ends_during_a_snapshot_names_it_and_its_key() {
-    let output = run(&words("run raft/late-swarm --seed 91000004"));
-    check_report(&output, 3, &["a snapshot is under way to n0", "gets 16 in each round trip (snapshot-chunk)"]);
+    let keys = "duration = '5s'\nnodes = 3\nfirst-leader = 0\nnetwork.latency = '50ms'\nexpect.agree = 'converges'
+        protocol.raft = { snapshot-every = 4, snapshot-tail = 1, snapshot-chunk = 16 }
+        workload.clients = [{ count = 5, at = '1s', until = '3s', rate = '50/s', mix = { updates = 1 }, keys = 100 }]
+        faults = [{ at = '500ms', for = '3500ms', crash = 2 }, { at = '4900ms', pause = 'all' }]";
+    check_report(&run_scenario(keys, ""), 1, &["a snapshot is under way to n2", "gets 16 in each round trip (snapshot-chunk)"]);
 }
 
 #[test]

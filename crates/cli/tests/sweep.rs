@@ -357,7 +357,10 @@ fn the_quick_benchmark_measures_the_overhead_of_a_sweep() {
 fn failures_are_grouped_and_each_group_replays() {
     let folder = TestFolder::with_scenario();
     let head = "schema = 1\nname = \"open\"\nduration = \"150ms\"\nnodes = 3\n";
-    folder.write("short.toml", format!("{head}[protocol.g-counter]\n[[workload.clients]]\nthink = \"10ms\"\n"));
+    folder.write(
+        "short.toml",
+        format!("{head}network.latency = '1h'\n[protocol.g-counter]\n[[workload.clients]]\nthink = \"10ms\"\n"),
+    );
     folder.write("idle.toml", format!("{head}[protocol.raft]\n[expect]\nsafe = \"linearizable\"\n"));
     let cases = [
         ("museum/raft-fig8 --set variant=commit-earlier-term", "failed"),

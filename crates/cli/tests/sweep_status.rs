@@ -23,7 +23,7 @@ fn a_sweep_and_its_merge_end_as_run_does() {
         ("expect.few = 'mean(messages.total) <= 1'", 1, 0),
         ("expect.few = 'messages.total <= 1 if nodes > 9'", 0, 0),
         ("expect.often = 'rate(converges) >= 99% with 95% confidence'", 3, 0),
-        ("network.latency = '6s'", 3, 3),
+        ("network.latency = '6h'", 3, 3),
     ];
     for (keys, status, status_of_shard) in cases {
         let folder = TestFolder::with("s.toml", format!("{SCENARIO}{keys}"));

@@ -4,7 +4,7 @@
 use crate::common::{TestFolder, assert_contains, words};
 
 const SCENARIO: &str = "schema = 2\nname = 's'\nduration = '5s'\nnodes = 10\nprotocol.gossip = { mode = 'push', fanout = 1 }\n\
-    workload.updates = { at = '500ms', from = 0 }\nexpect.tail = 'p90(convergence.time) <= 9s'\n";
+    faults = [{ at = '4999ms', pause = 'all' }]\nworkload.updates = { at = '500ms', from = 0 }\nexpect.tail = 'p90(convergence.time) <= 9s'\n";
 
 /// A cell of the first line that contains `marker`. No earlier cell may have a comma.
 fn cell<'c>(csv: &'c str, marker: &str, column: &str) -> &'c str {

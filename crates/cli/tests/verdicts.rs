@@ -5,8 +5,9 @@ use crate::common::{self, TestFolder, assert_contains, check, effort, fast_scena
 use serde_json::{Value, json};
 use std::fs;
 
-/// At a loss of 0.6, some runs do not converge before the end.
-const SCENARIO: &str = "schema = 1\nname = \"lossy\"\nduration = \"500ms\"\nnodes = 4\n\n[protocol.gossip]\nfanout = 1\n\
+/// At a loss of 0.6, some runs do not converge before all messages become too slow to wait for.
+const SCENARIO: &str = "schema = 1\nname = \"lossy\"\nduration = \"500ms\"\nnodes = 4\n\
+    faults = [{ at = '499ms', degrade = { around = 'all', delay = '9h' } }]\n\n[protocol.gossip]\nfanout = 1\n\
     interval = \"100ms\"\n\n[network]\nlatency = { uniform = [\"1ms\", \"10ms\"] }\nclient-latency = { uniform = [\"1ms\", \"9ms\"] }\n\n\
     [workload.updates]\nat = \"0s\"\nfrom = 0\ncount = 3\nevery = \"1ms\"\n";
 

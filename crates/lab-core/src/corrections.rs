@@ -15,7 +15,7 @@ use quorate_run::measure::Unanswered;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
 use quorate_scenario::metrics::headlines::{FAILOVER_TIME, is_headline};
-use quorate_scenario::metrics::{Trait, nature_of};
+use quorate_scenario::metrics::{Horizon, Trait, nature_of};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::RIGHT_VARIANT;
 use quorate_scenario::text::stored::{LAST_GUESSING_VERSION, former_bug_of, is_at_most};
@@ -44,6 +44,8 @@ pub struct Correction {
     /// Takes the scenario with the values that the run's seed draws.
     can_cause: fn(&Plan, Change<'_>) -> bool,
 }
+
+const RUN_TO_REST: &str = "run-to-rest";
 
 const CORRECTIONS: &[Correction] = &[
     Correction {
@@ -295,9 +297,30 @@ const CORRECTIONS: &[Correction] = &[
                 && has_fault(plan, loses_disk)
         },
     },
+    Correction {
+        name: RUN_TO_REST,
+        text: "a run finishes what it began before its duration, and checks, waits and outcomes are judged then",
+        after: [0, 1, 14],
+        can_cause: |plan, change| {
+            let may_move = |name: &String| {
+                let is_of_idle_traffic = ["cost.", "idle.", "other.", "reads."].iter().any(|group| name.starts_with(group));
+                is_of_idle_traffic
+                    || name == "ops.overloaded"
+                    || name.contains('(')
+                    || Horizon::of_metric(plan.protocol.metrics, name) == Horizon::Rest
+            };
+            let is_check = matches!(change, Change::Check(_)) || claim(plan, change).is_some_and(|claim| claim.check().is_some());
+            !plan.protocol.is_opaque && (is_check || inputs(plan, change).iter().any(may_move))
+        },
+    },
 ];
 
 impl Correction {
+    /// Whether a value may mean something else since. Going on until the rest only completes the values that the duration had cut off.
+    pub fn redefines_values(&self) -> bool {
+        self.name != RUN_TO_REST
+    }
+
     /// The corrections that can cause one of the changes. `version` is that of quorate when it stored the run, if that is known.
     pub fn behind(changes: &[Change<'_>], version: Option<&str>, plan: &Plan, seed: u64) -> Vec<&'static Correction> {
         let plan = plan.for_seed(seed);

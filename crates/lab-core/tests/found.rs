@@ -8,8 +8,8 @@ use quorate_run::run::{Verify, run_seed};
 fn the_scenarios_end_with_the_right_status() {
     let cases = [
         // One late message holds back all others on an ordered link.
-        (include_str!("data/found/late-message.toml"), "redundancy-restored", "too-short"),
-        (include_str!("data/found/slow-snapshot.toml"), "converges", "too-short"),
+        (include_str!("data/found/late-message.toml"), "redundancy-restored", "held"),
+        (include_str!("data/found/slow-snapshot.toml"), "converges", "held"),
         (include_str!("data/found/removed-learner.toml"), "converges", "unpromised"),
         (include_str!("data/found/lost-addition.toml"), "written", "unpromised"),
         // A corrupted message is delivered before the broadcast that has its ID.

@@ -11,6 +11,7 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{MessagePurpose, NodeId, Time};
 use quorate_harness::job::{ClientOperation, ScheduledOperation};
 use quorate_protocols::registry::protocols;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunReport, Verify, run_seed, run_seed_row, run_seed_with_detail};
 use quorate_scenario::expect::{ExpectationVerdict, MessageFilter, MetricRef, MetricSource, VerdictStatus};
 use quorate_scenario::plan::{OperationEntry, Plan};
@@ -32,7 +33,9 @@ fn a_scenario_with_a_file_and_an_override_runs() {
     let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     assert_eq!((plan.nodes, report.verdict), (3, VerdictStatus::Held));
     assert_eq!(run_seed_row(&plan, 1).unwrap().digest, report.outcome.digest);
-    assert!(run_seed_with_detail(&plan, 1, Verify::IfExpected, ReportDetail::History).unwrap().history.is_some());
+    assert!(
+        run_seed_with_detail(&plan, 1, Verify::IfExpected, ReportDetail::History, &WantedMetrics::All).unwrap().history.is_some()
+    );
 }
 
 /// One update, a clock that exceeds its error bound from the start, and a node that is down for a second.
@@ -74,7 +77,7 @@ fn the_plan_holds_what_the_scenario_says() {
 fn the_report_holds_what_happened() {
     let plan = faulty_plan();
     let RunReport { expectations, checks, outcome, history, .. } =
-        run_seed_with_detail(&plan, 1, Verify::Always, ReportDetail::History).unwrap();
+        run_seed_with_detail(&plan, 1, Verify::Always, ReportDetail::History, &WantedMetrics::All).unwrap();
     assert!(matches!(expectations[..], [ExpectationVerdict { standing: VerdictStatus::Held, failed: 0, .. }]));
     assert!(checks.iter().all(|check| check.verdict == Verdict::Ok));
     assert_eq!((outcome.stopped, outcome.ended), (StopReason::Duration, Time(5 * SECOND)));

@@ -2,13 +2,14 @@
 
 use crate::common::{load_variant, parse_scenario};
 use quorate_lab_core::shrink::{RUNS_MAX, Shrunk, shrink};
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
 
 /// Shrinks a failing seed, and asserts that the resulting scenario file violates the same property.
 fn shrink_seed(name: &str, variant: &str, seed: u64, runs_max: u64) -> Shrunk {
     let shrunk = shrink(&load_variant(name, variant), seed, None, runs_max).unwrap();
     let plan = parse_scenario(shrunk.scenario(), &[]).unwrap();
-    let report = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics).unwrap();
+    let report = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All).unwrap();
     let is_violated = report.outcome.violations.iter().any(|violation| violation.broken.property == shrunk.property);
     assert!(is_violated, "{}", shrunk.scenario());
     shrunk

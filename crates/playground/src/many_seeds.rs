@@ -6,6 +6,7 @@ use crate::scenario::{Problems, Scenario};
 use quorate_lab_core::figures::RunData;
 use quorate_run::report::text::{KeyMetric, Style, format_value};
 use quorate_run::run::diagnosis::DiagnosisTally;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{PhaseProbe, ReportDetail, RunReport, RunSummary, Verify, run_seed_with_detail};
 use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
 use serde_json::{Value, json};
@@ -29,7 +30,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
     for seed in first_seed..=last_seed {
         let probe = PhaseProbe::new(plan, seed - first_seed, count);
         let drawn = probe.plan_for(seed);
-        let report = run_seed_with_detail(&drawn, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let report = run_seed_with_detail(&drawn, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
         emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": verdict_among_many(&report).name() }));
         results.push(probe.row(&report));

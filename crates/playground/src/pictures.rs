@@ -23,7 +23,7 @@ const TOPOLOGIES_MAX: usize = 50;
 
 /// What to record for the viewer. Of a long run, that is the period of its violation, also if only the history shows it.
 pub fn viewed_selection(report: &RunReport<'_>, nodes: Option<NodeSet>) -> TraceSelection {
-    let outcome = &report.outcome;
+    let outcome = report.whole();
     let first = violation_places(report).first().map(|place| place.at);
     selection_around(outcome, nodes, first.filter(|at| shown_violation(outcome).is_none() && *at < outcome.ended))
 }

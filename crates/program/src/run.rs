@@ -274,7 +274,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         None => (name, if name == INITIALISES.name { readiness.clone().into_finding() } else { Finding::default() }),
     };
     let history = has_history.then(|| drained_history.unwrap_or(history));
-    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence, history };
+    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence, history, paused: None };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));
     // A scenario with tests needs no workload.
     if state.tests.is_empty() || (0..job.setup.nodes).any(|node| options.has_command(NodeId(node))) {

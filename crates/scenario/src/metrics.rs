@@ -3,10 +3,12 @@
 
 mod common;
 pub mod headlines;
+mod horizon;
 pub mod naming;
 mod traits;
 
 pub use common::{COMMON, LEADERS};
+pub use horizon::{Horizon, REST_TIME};
 pub use traits::Trait;
 
 use crate::statistics::{LatencyScope, Support};

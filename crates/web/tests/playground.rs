@@ -229,7 +229,7 @@ fn a_blocked_commit_is_safe_but_makes_no_progress() {
         ("faults=[{at='1003ms',crash=3}]", "failed: n0, n1 and n2 are blocked and hold their locks while n3 is down"),
         ("faults=[{at='1003ms',crash='1..4'}]", "failed: n0 is blocked and holds its locks while n1, n2 and n3 are down"),
         ("faults=[{at='1003ms',crash='all'}]", "failed: every node is down"),
-        ("duration=1003ms", "limited: n0, n1 and n2 are still in doubt when the run ends; 1 operation is pending"),
+        ("duration=1003ms", "held: 1 transaction is committed; 1 operation succeeded"),
     ];
     for (set, expected) in sample(2, cases) {
         check_mark("progress", "commit/cost", &["n=3", set], expected);

@@ -214,7 +214,7 @@ fn pid(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
 
-/// `Actor` requires `Clone`, but only the exhaustive search clones replicas, and `UNEXPLORABLE` rules that out.
+/// `Actor` requires `Clone`, but `UNEXPLORABLE` keeps every driver from cloning replicas.
 impl Clone for Replica {
     fn clone(&self) -> Replica {
         unimplemented!("{}", Replica::UNEXPLORABLE.unwrap_or_default())

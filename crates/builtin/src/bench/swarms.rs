@@ -3,6 +3,7 @@
 use super::table::{Column, append_table, number, text};
 use super::{built_in_plan, timed};
 use quorate_engine::Wire;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
 use serde_json::{Value, json};
 
@@ -45,7 +46,7 @@ fn measure_swarm(file: &'static str, seed_count: u64) -> Result<Swarm, String> {
     let (mut events, mut digest) = (0, 0);
     let (result, spent) = timed(|| {
         (1..=seed_count).try_for_each(|seed| {
-            let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+            let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All);
             let run = run.map_err(|failure| format!("{file}, seed {seed}: {failure}"))?;
             events += run.outcome.events;
             digest = (digest, run.row().digest.0 as u64).wire_digest();

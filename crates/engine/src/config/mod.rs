@@ -6,6 +6,7 @@ pub mod connectivity;
 pub mod cuts;
 pub mod event_queries;
 pub mod exploration;
+pub(crate) mod extension;
 pub mod fault;
 pub(crate) mod host_group;
 pub(crate) mod leader_quorum;

@@ -9,6 +9,7 @@ use crate::base::wire::ValueSize;
 use crate::config::branch::Branch;
 use crate::config::event_queries::{EventQueries, Query};
 use crate::config::exploration::Exploration;
+use crate::config::extension::{Extension, Pause};
 use crate::config::fault::ScheduledFault;
 use crate::config::leader_quorum::LeaderQuorum;
 use crate::config::monitoring_settings::Monitoring;
@@ -119,8 +120,15 @@ pub struct Settings {
     pub scenario_id: Option<u64>,
     /// Whether the run only measures, so that no check needs to judge its history.
     pub only_measures: bool,
+    /// Whether the run judges no invariants either.
+    pub skips_invariants: bool,
     /// Whether the run finds its [periodic timers](crate::outcome::Outcome::periodic_timers). This does not change it.
     pub finds_periods: bool,
+    /// The stretches for which the run goes on after its duration, in order.
+    pub extensions: Vec<Extension>,
+    pub pause: Pause,
+    /// The run ends with the instant at which a monitor finds this check violated.
+    pub final_check: Option<&'static str>,
 
     // The remaining settings follow from the protocol.
     /// What the protocol declares about its leader. It changes measures, but no run.

@@ -8,6 +8,7 @@ use crate::base::spread::Spread;
 use crate::base::time::{Nanos, Time};
 pub use crate::config::branch::Branch;
 use crate::config::clock_draws::configured_drift;
+pub use crate::config::extension::{Extension, Pause, RestLimits};
 use crate::config::fault::{BurstLoss, Corruption, ScheduledFault};
 pub use crate::config::host_group::{HostGroup, KindService, OverflowPolicy, TimePerByte};
 use crate::config::link_tables::LinkTables;
@@ -30,7 +31,7 @@ pub struct Setup {
     pub clients: u32,
     /// Groups of clients that generate their operations during the run.
     pub populations: Vec<Population>,
-    /// The run ends at this time, even if messages are in flight.
+    /// The requests and the faults end at this time. So does the run, unless it has [extensions](Settings::extensions).
     pub duration: Nanos,
     /// Whether the run may end earlier.
     pub until: StopCondition,

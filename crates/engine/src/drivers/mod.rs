@@ -6,6 +6,7 @@ pub mod erased;
 pub mod explore;
 mod livelock;
 pub mod replay;
+mod rest;
 mod run;
 pub mod simulate;
 pub mod stepper;

@@ -1,6 +1,7 @@
 //! The discrete-event simulator: handles events in time order. The order is total, so a seed has exactly one result.
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
+use super::rest::RestWatch;
 pub use super::run::{HistoryEntry, Run, RunState, history};
 use crate::base::chain::Chain;
 use crate::base::id::{NodeId, OpId};
@@ -13,7 +14,7 @@ use crate::base::time::Time;
 use crate::base::timers::{Slots, TimerSlot};
 use crate::base::wire::Wire;
 use crate::config::fault::absent_at_start;
-use crate::config::setup::{Setup, StopCondition, Workload};
+use crate::config::setup::{Extension, Pause, Setup, StopCondition, Workload};
 use crate::devices::network::tcp::ConnectionEvent;
 use crate::measure::ledger::{Ledger, Observer};
 use crate::measure::outcome::{CutShort, Digest, NodeTotals, Outcome, RunError, StopReason};
@@ -46,6 +47,10 @@ pub struct Simulation<A: Actor, O: Observer> {
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
     cut_short: Option<CutShort>,
+    /// The number of the setup's extensions that have begun.
+    extension_count: usize,
+    /// `Some` during an extension that waits for the open work.
+    rest_watch: Option<RestWatch>,
 }
 
 /// A handled event, recorded for replay.
@@ -90,7 +95,15 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.start_connectivity();
         world.start_headlines();
         world.plan_probes();
-        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None, cut_short: None };
+        let mut simulation = Simulation {
+            world,
+            stop_reason: None,
+            converged_at: None,
+            steps: None,
+            cut_short: None,
+            extension_count: 0,
+            rest_watch: None,
+        };
         simulation.stop_at_panic(|simulation| simulation.world.start());
         simulation.note_convergence();
         simulation
@@ -104,12 +117,52 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.steps.take().unwrap_or_default()
     }
 
-    /// Handles events until the run ends.
+    /// Handles events until the run ends, with all its extensions.
     ///
     /// # Errors
     /// See [`simulate`].
     pub fn run(&mut self) -> Result<(), RunError> {
-        self.run_events(u64::MAX).map(|_| ())
+        self.run_events(u64::MAX)?;
+        while self.cut_short.is_none()
+            && let Some(extension) = self.world.run.settings.extensions.get(self.extension_count).cloned()
+        {
+            self.begin_extension(&extension);
+            self.run_events(u64::MAX)?;
+        }
+        Ok(())
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn begin_extension(&mut self, extension: &Extension) {
+        let start = self.end();
+        self.world.extend(extension, start);
+        self.rest_watch =
+            extension.rest_limits.map(|limits| RestWatch::new(limits, start, extension.until, self.world.open_work()));
+        if let Some(watch) = &self.rest_watch {
+            self.world.timeline.set_end(watch.end());
+        }
+        self.extension_count += 1;
+        self.stop_reason = None;
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn watch_for_rest(&mut self) {
+        let Some(watch) = self.rest_watch.as_mut().filter(|_| self.stop_reason.is_none()) else { return };
+        let world = &mut self.world;
+        if watch.note(world.now, world.open_work(), world.events) {
+            // The instant is completed, so that the run equals one that was planned to end here.
+            world.timeline.set_end(watch.end().min(world.now + 1).max(world.now));
+            self.rest_watch = None;
+        } else {
+            world.timeline.set_end(watch.end());
+        }
+    }
+
+    /// The end of the time that a stopped run stands for. A quiet system stays as it is.
+    fn end(&self) -> Time {
+        if self.stop_reason == Some(StopReason::Quiet) { self.world.timeline.end() } else { self.world.now }
     }
 
     /// Handles roughly `events` more events. Returns whether the run has ended.
@@ -143,17 +196,20 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let limit = self.world.events.saturating_add(events);
         let mut popped_count = 0;
         let mut livelock_detector = LivelockDetector::default();
-        let run = &self.world.run;
-        let mut storm_detector = StormDetector::new(run.nodes, run.duration, run.settings.storm_queue_max);
-        let mut timer_detector = TimerStormDetector::new(run.nodes, run.duration, run.settings.timer_storm_limits);
+        let (run, end) = (&self.world.run, self.world.timeline.end().0);
+        let mut storm_detector = StormDetector::new(run.nodes, end, run.settings.storm_queue_max);
+        let mut timer_detector = TimerStormDetector::new(run.nodes, end, run.settings.timer_storm_limits);
         while self.stop_reason.is_none() && self.world.events < limit {
             let until_check = ENTRIES_PER_STORM_CHECK - popped_count % ENTRIES_PER_STORM_CHECK;
-            let count = until_check.min(limit - self.world.events);
+            let count = if self.rest_watch.is_some() { 1 } else { until_check.min(limit - self.world.events) };
             let popped = match timer_detector.is_following() {
                 true => self.follow_entries(count, popped_count, &mut timer_detector),
                 false => self.process_entries(count),
             };
             popped_count += popped;
+            if self.rest_watch.is_some() {
+                self.watch_for_rest();
+            }
             if self.world.error.is_some() {
                 break;
             }
@@ -343,7 +399,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 
     fn stop(&mut self, reason: StopReason) {
         if reason == StopReason::Duration {
-            self.world.now = Time(self.world.run.duration);
+            self.world.now = self.world.timeline.end();
         }
         self.stop_reason = Some(reason);
     }
@@ -428,6 +484,35 @@ impl<A: Actor> Simulation<A, Ledger> {
         Ok(self.finish())
     }
 
+    /// Takes further extensions from `setup`, and when to pause.
+    ///
+    /// # Panics
+    /// If the extensions do not begin with those that the run has had.
+    pub fn follow(&mut self, setup: &Setup) {
+        let settings = &mut self.world.run.settings;
+        assert!(setup.settings.extensions.starts_with(&settings.extensions), "a run cannot take back an extension");
+        settings.extensions.clone_from(&setup.settings.extensions);
+        settings.pause = setup.settings.pause;
+    }
+
+    /// Whether the setup asks to [`Pause`] the run in its current state, and the run can be forked.
+    pub fn should_pause(&mut self) -> bool {
+        let world = &mut self.world;
+        let has_diverged = world.convergence.is_replicated() && !world.convergence.has_converged();
+        let is_wanted = match world.run.settings.pause {
+            Pause::Never => false,
+            Pause::IfUnfinished => has_diverged || !world.open_work().is_empty(),
+            Pause::Always => true,
+        };
+        is_wanted && world.auditor.is_none() && self.cut_short.is_none()
+    }
+
+    /// A copy that has the same future, but judges no invariants.
+    #[inline(never)]
+    pub fn fork(&self) -> Self {
+        Simulation { world: self.world.fork(), steps: None, cut_short: self.cut_short.clone(), ..*self }
+    }
+
     /// Runs to the end, and returns the trace too. Tracing changes neither the result nor the digest. `describe_operations` formats
     /// the request and the response of each operation.
     pub fn complete_trace(
@@ -453,12 +538,13 @@ impl<A: Actor> Simulation<A, Ledger> {
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
         // A quiet system stays as it is for the rest of the duration, during which an alert may still fire.
         let end = if self.stop_reason == Some(StopReason::Quiet) { Time::NEVER } else { self.world.now + 1 };
+        let end_of_run = self.end();
         let world = &mut self.world;
+        let open_work = world.open_work();
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
         links.dead_links = crate::config::cuts::dead_links(&world.run.network, world.run.nodes);
-        let end_of_run = if end == Time::NEVER { Time(world.run.duration) } else { world.now };
         world.finish_connections();
         let event_answers = world.finish_gathering(end_of_run);
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
@@ -466,7 +552,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let cost_cases = world.finish_audit();
         let host_load = world.hosts.finish_metering(world.now);
         let lags = world.convergence.lags();
-        let samples = world.finish_sampling(end.min(Time(world.run.duration)));
+        let samples = world.finish_sampling(end.min(world.timeline.end()));
         let headlines = world.finish_headlines(end_of_run, end == Time::NEVER);
         let digest = self.digest();
         let mut world = self.world;
@@ -528,6 +614,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             digest,
             ended: now,
             stopped: self.stop_reason.unwrap_or(StopReason::Duration),
+            open_work,
             events: world.events,
             ledger: world.observer,
             busiest,

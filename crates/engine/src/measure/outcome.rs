@@ -47,6 +47,7 @@ pub struct Outcome {
     pub ended: Time,
     /// The reason why the run stopped.
     pub stopped: StopReason,
+    pub open_work: OpenWork,
     /// The number of messages delivered and timers fired.
     pub events: u64,
     /// The counts of messages, bytes and forced writes.
@@ -163,6 +164,23 @@ pub struct Outcome {
     pub cut_short: Option<CutShort>,
     /// `None` unless the run [expects an order](crate::setup::Settings::expected_orders).
     pub deliveries: Option<Box<Deliveries>>,
+}
+
+/// What a run has begun and not finished. Periodic traffic is no work.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OpenWork {
+    /// The operations whose clients still wait.
+    pub operation_count: u32,
+    /// Whether a replica is behind another on its side of the partitions.
+    pub has_lag: bool,
+    /// When a replica last published another digest.
+    pub changed_at: Time,
+}
+
+impl OpenWork {
+    pub fn is_empty(self) -> bool {
+        self.operation_count == 0 && !self.has_lag
+    }
 }
 
 /// Why the simulator has ended a run that it could not finish.

@@ -48,7 +48,10 @@ pub(crate) struct Actions<A: Actor> {
 
 impl<A: Actor> Actions<A> {
     pub(super) fn new(run: &Setup, options: &A::Options) -> Actions<A> {
-        let checkers = A::new_checkers(options);
+        let mut checkers = A::new_checkers(options);
+        if run.settings.skips_invariants {
+            checkers.invariants.clear();
+        }
         let has_checks = !checkers.shared.is_empty() || !checkers.invariants.is_empty();
         let is_watched = has_checks || !run.settings.expected_costs.is_empty() || A::monitor_sees_messages(options);
         Actions { is_watched, checkers, violated: ChunkSet::new(), durable_counts: Vec::new() }

@@ -270,6 +270,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.recorder.record(|trace| trace.add_violation(self.now, id, &violation));
         }
         self.sample(|sampler| sampler.current.violations += 1);
+        if self.run.settings.final_check == Some(violation.property) {
+            self.timeline.set_end(self.timeline.end().min(self.now + 1));
+        }
         let is_first_of_property = || self.violations.iter().rev().all(|kept| kept.broken.property != violation.property);
         if self.violations.len() < VIOLATIONS_KEPT_MAX || is_first_of_property() {
             self.violations.push(Violation { at: self.now, node: id, broken: violation });

@@ -156,7 +156,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let wire_bytes = self.links.segments_on(&path).bytes(bytes);
         self.recorder.waits(|waits| waits.plan_connection());
         // For all that the observers know, the message stays in flight until the run ends.
-        let delay = Ok(Time(self.run.duration).since(self.now));
+        let delay = Ok(self.timeline.end().since(self.now));
         self.emit(WorldEvent::Sent(Sent { header, class: Some(class), bytes: wire_bytes, delay, is_queued: true, content }));
         self.recorder.log(|log| log.postpone(header.message, Time::NEVER));
         let urgent_kinds = &self.tcp.as_ref().expect("the path has TCP").urgent_kinds;

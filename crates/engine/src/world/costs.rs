@@ -80,7 +80,7 @@ impl<A: Actor> Auditor<A> {
 
 impl<A: Actor> Clone for Auditor<A> {
     fn clone(&self) -> Auditor<A> {
-        unreachable!("only a search copies a world, and it judges no costs")
+        unreachable!("a world that judges costs is never copied")
     }
 }
 

@@ -15,6 +15,7 @@ mod connections;
 mod costs;
 mod deliver;
 mod disks;
+mod extension;
 mod fast_send;
 mod faults;
 mod hosts;

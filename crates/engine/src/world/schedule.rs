@@ -86,6 +86,7 @@ const SLOW_MESSAGE_CLASS: u32 = 3;
 const HOP_ARRIVAL: u32 = 3;
 
 /// Pending events in order of time, in a timing wheel.
+#[derive(Clone)]
 pub(crate) struct TimedSchedule<M> {
     wheel: Wheel,
     messages: Store<M>,

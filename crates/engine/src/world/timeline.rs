@@ -52,6 +52,8 @@ pub(crate) struct Timeline {
     added_count: u64,
     /// The end of the run, in ns.
     end: u64,
+    /// Whether no further event may happen, even before `end`.
+    is_aborted: bool,
     /// The end of the current interval of a monitored run, in ns.
     next_sample: u64,
     /// The latest first.
@@ -71,6 +73,7 @@ impl Timeline {
             added_events: ChunkMap::new(),
             added_count: 0,
             end,
+            is_aborted: false,
             next_sample: u64::MAX,
             probes: Vec::new(),
             horizon: 0,
@@ -98,14 +101,15 @@ impl Timeline {
     }
 
     pub(super) fn pop_probe(&mut self, has_ended: bool) -> Option<(Time, Probe)> {
-        let probe = self.probes.pop_if(|(at, _)| has_ended || at.0 == self.horizon && at.0 < self.end)?;
+        let limit = self.limit();
+        let probe = self.probes.pop_if(|(at, _)| has_ended || at.0 == self.horizon && at.0 < limit)?;
         self.update_horizon();
         Some(probe)
     }
 
     /// Whether a sample is due before the next event and before the end of the run.
     pub(super) fn is_sample_next(&self) -> bool {
-        self.next_sample == self.horizon && self.next_sample < self.end
+        self.next_sample == self.horizon && self.next_sample < self.limit()
     }
 
     /// Whether no event is pending. Triggered faults may still add events later.
@@ -137,7 +141,7 @@ impl Timeline {
             (Some(planned), _) => planned,
             (None, added) => added?,
         };
-        if next_event.0.0 >= self.end {
+        if next_event.0.0 >= self.limit() {
             return None;
         }
         if Some(next_event) == next_planned {
@@ -149,9 +153,34 @@ impl Timeline {
         Some(next_event)
     }
 
-    /// Moves the end of the run to time 0, so that no further event happens.
+    /// Lets no further event happen.
     pub(super) fn end_run(&mut self) {
-        (self.end, self.horizon) = (0, 0);
+        self.is_aborted = true;
+        self.horizon = 0;
+    }
+
+    pub(crate) fn end(&self) -> Time {
+        Time(self.end)
+    }
+
+    pub(crate) fn set_end(&mut self, end: Time) {
+        self.end = end.0;
+        self.update_horizon();
+    }
+
+    /// Every event is before this time.
+    fn limit(&self) -> u64 {
+        if self.is_aborted { 0 } else { self.end }
+    }
+
+    /// Removes the pending faults, changes and operations. What the system does by itself stays, and so do the branches.
+    pub(super) fn end_schedule(&mut self) {
+        self.planned_events.drain(..self.next_index);
+        self.planned_events.retain(|(_, event)| matches!(event, TimelineEvent::Branch(_)));
+        self.next_index = 0;
+        self.trailing_branches = 0;
+        while self.remove(|event| matches!(event, TimelineEvent::TriggeredFault(..))).is_some() {}
+        self.update_horizon();
     }
 
     /// Removes all events, for drivers that choose the next event themselves.
@@ -164,7 +193,7 @@ impl Timeline {
         let planned = self.planned_events.get(self.next_index).map_or(u64::MAX, |(at, _)| at.0);
         let added = self.added_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);
         self.horizon =
-            planned.min(added).min(self.end).min(self.next_sample).min(self.probes.last().map_or(u64::MAX, |(at, _)| at.0));
+            planned.min(added).min(self.limit()).min(self.next_sample).min(self.probes.last().map_or(u64::MAX, |(at, _)| at.0));
     }
 }
 

@@ -27,6 +27,7 @@ pub(crate) struct Triggers {
     /// For each fault, how often its action has occurred.
     occurrence_counts: Vec<u32>,
     pub(super) reactor: Option<Box<Reactor>>,
+    is_stopped: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -76,6 +77,11 @@ impl Triggers {
         Triggers { occurrence_counts: vec![0; run.faults.len()], reactor, ..triggers }
     }
 
+    /// Lets no further fault fire.
+    pub(super) fn stop(&mut self) {
+        self.is_stopped = true;
+    }
+
     pub(super) fn has_send_triggers(&self) -> bool {
         !self.by_sent_message.is_empty()
     }
@@ -119,6 +125,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn fire_triggers(&mut self, node: NodeId, action: NodeAction) {
         for position in 0..self.triggers.waiting_for(action).len() {
             match self.triggers.waiting_for(action)[position] {
+                Waiter::Fault(_) | Waiter::Pattern(_) if self.triggers.is_stopped => {}
                 Waiter::Fault(index) => self.count_for_fault(index, node),
                 Waiter::Pattern(index) => self.count_for_pattern(index, node),
                 Waiter::Coverage(event) => self.record_feature(node, event),

@@ -89,7 +89,7 @@ pub trait Declaration: 'static {
     /// Tests the algebraic laws of the protocol's data type; see [`Protocol::laws`].
     const LAWS: Option<fn(&str) -> Laws> = None;
     /// Set this to a reason if exhaustive search cannot run the protocol, for example because the actor holds library state that
-    /// cannot be cloned.
+    /// cannot be cloned. Nothing then copies the actor, and a run that must go on after its duration starts again.
     const UNEXPLORABLE: Option<&'static str> = None;
     /// The reason why a scenario cannot place the protocol's first leader. Set this to `None` if the actor honours
     /// [`quorate_engine::Context::first_leader`]. That is the default in every family except `own`.

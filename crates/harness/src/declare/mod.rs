@@ -15,5 +15,6 @@ pub mod registry;
 mod report;
 pub(crate) mod roles;
 pub mod run;
+mod running;
 pub mod settings;
 mod workload;

@@ -33,7 +33,16 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
     CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
 
 pub(super) fn unjudged(outcome: Outcome) -> Report {
-    Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None }
+    Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None, paused: None }
+}
+
+/// Passes `judge` the job as the checks see it: with the length that its extensions have given it.
+pub(super) fn with_whole_job(job: &Job<'_>, report: &mut Report, judge: &mut dyn FnMut(&Job<'_>, &mut Report)) {
+    if job.setup.settings.extensions.is_empty() {
+        return judge(job, report);
+    }
+    let setup = job.setup.without_extensions(report.outcome.end());
+    judge(&Job { setup: &setup, ..*job }, report);
 }
 
 /// Adds all findings and metrics to an [`unjudged`] report.

@@ -8,15 +8,16 @@ use crate::declare::declaration::{Declaration, OptionsOf};
 pub use crate::declare::prepare::Prepared;
 use crate::declare::prepare::prepare;
 pub use crate::declare::report::{CONVERGES, DIGESTS_MATCH_STATES};
-use crate::declare::report::{judge_run, unjudged};
-use crate::declare::roles;
+use crate::declare::report::{judge_run, unjudged, with_whole_job};
 pub use crate::declare::workload::build_workload;
+use crate::declare::{roles, running};
 use crate::jobs::job::{Job, JobError, Replayed, Report, Traced};
 pub use crate::jobs::options::unknown_variant;
 use quorate_check::Verdict;
 use quorate_engine::Actor;
 use quorate_engine::exploration::SearchBounds;
 use quorate_engine::explore::SearchResult;
+use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::simulate::{Run, Simulation};
 use quorate_engine::trace::TraceSelection;
@@ -48,11 +49,8 @@ fn run_on_own_engine<A: Actor>(job: &Job<'_>, declared: &Declared) -> Result<Rep
     }
     let Prepared { run, setup, protocol, workload } = prepare(job, declared)?;
     let options = protocol.options().downcast_ref().expect("the options are those of the job's actor");
-    let run: Run<A> = Simulation::start(run, options, workload.restore(), None).complete().map_err(JobError::Run)?;
-    let (outcome, state) = run.split();
-    let mut report = unjudged(outcome);
-    protocol.judge(&Job { setup: &setup, ..*job }, &state, &mut report);
-    Ok(report)
+    let simulation: Simulation<A, Ledger> = Simulation::start(run, options, workload.restore(), None);
+    running::complete(Box::new(simulation), protocol, setup, declared, job)
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
@@ -65,10 +63,7 @@ fn run_on_shared_engine(job: &Job<'_>, declared: &Declared) -> Result<Report, Jo
     let prepared = prepare(job, declared)?;
     let protocol = Rc::clone(&prepared.protocol);
     let (engine, setup) = prepared.into_erased();
-    let (outcome, state) = engine.simulate_erased().map_err(JobError::Run)?;
-    let mut report = unjudged(outcome);
-    protocol.judge_erased(&Job { setup: &setup, ..*job }, state, &mut report);
-    Ok(report)
+    running::complete(Box::new(engine.start()), protocol, setup, declared, job)
 }
 
 /// Simulates a job on the shared engine, and records the selected events.
@@ -83,16 +78,14 @@ fn trace_declared(job: &Job<'_>, declared: &Declared, selection: TraceSelection)
     let (engine, setup) = prepared.into_erased();
     let describe = |answers| protocol.describe_operations(answers);
     let (outcome, state, trace) = engine.trace_erased(selection, &describe).map_err(JobError::Run)?;
-    let mut report = unjudged(outcome);
-    protocol.judge_erased(&Job { setup: &setup, ..*job }, state, &mut report);
-    Ok((report, trace))
+    Ok((running::judge_erased(&*protocol, &Job { setup: &setup, ..*job }, outcome, state), trace))
 }
 
 /// Applies all checks to a run that the caller has simulated.
 pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Actor>) -> Report {
     let (outcome, state) = run.split();
     let mut report = unjudged(outcome);
-    judge_run::<D>(job, options, &state, &mut report);
+    with_whole_job(job, &mut report, &mut |job, report| judge_run::<D>(job, options, &state, report));
     report
 }
 

@@ -3,6 +3,7 @@
 #![warn(missing_docs)]
 
 use crate::jobs::options::{OptionError, Values};
+pub use crate::jobs::paused::PausedRun;
 use quorate_check::history::History;
 use quorate_engine::id::NodeId;
 use quorate_engine::outcome::{Outcome, RunError};
@@ -65,7 +66,7 @@ pub struct ScheduledOperation {
 }
 
 /// The result of one run.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Report {
     /// The engine's measurements: traffic counts, convergence, operations, faults and the digest of the run.
     pub outcome: Outcome,
@@ -77,6 +78,9 @@ pub struct Report {
     pub evidence: serde_json::Value,
     /// The history of the clients' operations, if the job asks for it.
     pub history: Option<History>,
+    /// The simulation, if the job asks for it and the protocol can be copied.
+    #[doc(hidden)]
+    pub paused: Option<Box<dyn PausedRun>>,
 }
 
 /// The verdict of one check.

@@ -8,3 +8,4 @@ pub mod laws;
 pub mod metric_info;
 pub mod mistakes;
 pub mod options;
+pub(crate) mod paused;

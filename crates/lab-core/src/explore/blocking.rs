@@ -8,6 +8,7 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::judge::Status;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, longest_timer, run_seed_with_detail};
 use quorate_scenario::expect::{Claim, Comparator, Comparison, Expectation, MetricRef, RunResults, Subject};
 use quorate_scenario::metrics::Unit;
@@ -51,7 +52,7 @@ impl Goal {
             goals.extend(excused.map(|finding| Goal::Check(finding.check)));
         }
         if !down.is_empty() && metric.is_none() {
-            let operations = run.outcome.operations.iter().enumerate();
+            let operations = run.whole().operations.iter().enumerate();
             let at_live_nodes = operations.filter(|(_, operation)| operation.invoked().is_some() && !down.contains(operation.to));
             goals.extend(at_live_nodes.map(|(index, _)| Goal::Operation(index)));
         }
@@ -65,7 +66,7 @@ impl Goal {
             Goal::Check(name) => run
                 .findings()
                 .any(|finding| finding.check == name && matches!(finding.status, Status::Held | Status::HeldUnpromised)),
-            Goal::Operation(index) => run.outcome.operations[index].status != OperationStatus::Unknown,
+            Goal::Operation(index) => run.whole().operations[index].status != OperationStatus::Unknown,
         }
     }
 
@@ -89,12 +90,14 @@ impl Goal {
 pub(super) fn find(run: &RunReport<'_>, down: &NodeSet) -> Result<Option<(&'static str, Expectation, Blocking)>, RunFailure> {
     let plan = run.plan;
     for goal in Goal::open_in(run, down) {
+        let wanted = WantedMetrics::for_verdicts(plan);
         let timer = longest_timer(plan, &plan.job(&plan.setup(plan.seed), &plan.options), &run.outcome);
         let durations = FACTORS.map(|factor| plan.duration.max(timer).saturating_mul(factor).min(Nanos::MAX / 2));
         let is_reached_within = |duration: Nanos, restarts: bool| {
             let mut longer = Plan { duration, ..plan.clone() };
             longer.timeline.extend(restarts.then(|| ScheduledFault::new(Time(plan.duration), Fault::Restart(down.clone()))));
-            run_seed_with_detail(&longer, plan.seed, Verify::IfExpected, ReportDetail::Metrics).map(|run| goal.is_reached(&run))
+            run_seed_with_detail(&longer, plan.seed, Verify::IfExpected, ReportDetail::Metrics, &wanted)
+                .map(|run| goal.is_reached(&run))
         };
         if is_reached_within(durations[0], false)? {
             continue;

@@ -11,7 +11,8 @@ use quorate_engine::exploration::{Coverage, Judgement, Supervisor};
 use quorate_engine::timetable::Timetable;
 use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
-use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, simulate};
+use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, judge_seed, run_seed_with_detail, simulate};
 use quorate_run::schedule::rebuild;
 use quorate_scenario::plan::Plan;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -104,12 +105,13 @@ impl Judge {
             return Err(RunFailure::new("", "the run did not follow the path"));
         }
         let plan = plans::for_path(&self.plan, timetable, self.continuation);
-        let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics)?;
+        let wanted = if self.question.is_some() { WantedMetrics::All } else { WantedMetrics::for_verdicts(&plan) };
+        let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics, &wanted)?;
         self.note_outcome(&run)?;
         let mut violated = run.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
         if let Some(first) = violated.next() {
             // Replicas that end apart are only the result of a violation that a monitor saw on the way.
-            let is_monitored = |name| run.outcome.violations.iter().any(|violation| violation.broken.property == name);
+            let is_monitored = |name| run.whole().violations.iter().any(|violation| violation.broken.property == name);
             let cause = violated.find(|check| first.name == CONVERGES.name && is_monitored(check.name));
             return self.confirm(timetable, cause.unwrap_or(first).name);
         }
@@ -165,7 +167,7 @@ fn counterexample(schedule: &Plan, property: &'static str, timetable: &Timetable
         let problem = errors.problems.first().map_or("", |problem| &problem.message);
         RunFailure::new("", format!("a scenario cannot express the path: {problem}"))
     })?;
-    let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics)?;
+    let run = judge_seed(&plan, plan.seed, Verify::IfExpected)?;
     let failure = run.explained_failures().into_iter().find(|(name, _)| name == property);
     let (_, evidence) = failure.ok_or_else(|| RunFailure::new("", format!("{property} held when the path was run")))?;
     plan.schedule.record(run.outcome.digest);

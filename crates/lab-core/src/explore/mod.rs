@@ -23,7 +23,7 @@ use quorate_engine::explore::PathStep;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::moment_watcher::watch_moments;
 use quorate_engine::{NodeSet, Time, Violation};
-use quorate_run::run::{ReportDetail, RunFailure, Verify, check_with_protocol, run_seed_with_detail};
+use quorate_run::run::{RunFailure, Verify, check_with_protocol, judge_seed};
 use quorate_scenario::expect::{Expectation, VerdictStatus};
 use quorate_scenario::launch::run_protocol;
 use quorate_scenario::plan::Plan;
@@ -252,7 +252,7 @@ impl Search {
     /// declare which checks depend on time.
     fn violations_of_plain_run(&self) -> Result<Vec<(&'static str, String)>, RunFailure> {
         let plan = plans::for_plain_run(&self.searched, self.exploration.operations);
-        let checks = match run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics) {
+        let checks = match judge_seed(&plan, plan.seed, Verify::IfExpected) {
             Ok(run) => run.checks,
             Err(failure) if failure.is_panic => return Err(failure),
             Err(_) => Vec::new(),

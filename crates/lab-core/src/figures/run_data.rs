@@ -84,7 +84,7 @@ pub enum FigureKind {
 
 impl RunData {
     pub fn of(report: &RunReport<'_>) -> RunData {
-        let outcome = &report.outcome;
+        let outcome = report.whole();
         let convergence = &outcome.convergence;
         let (spread, latencies) = (Spread::of(outcome), latencies(outcome));
         let changes_by_round = |update: &UpdateCoverage| update.by_round.chunk_by(u32::eq).count();

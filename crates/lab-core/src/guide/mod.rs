@@ -11,7 +11,7 @@ use features::FeatureTable;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
 use quorate_engine::setup::Branch;
 use quorate_engine::time::Time;
-use quorate_run::run::{MarkTally, ReportDetail, RunFailure, Verify, run_seed_with_detail};
+use quorate_run::run::{MarkTally, RunFailure, Verify, judge_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::{Plan, branch_off};
 use std::sync::Arc;
@@ -78,7 +78,7 @@ impl Trial {
         let mut plan = scenario.for_seed(self.seed).into_owned();
         plan.set_branches(self.branches.clone());
         plan.settings.records_features = true;
-        let report = run_seed_with_detail(&plan, self.seed, verify, ReportDetail::Metrics)?;
+        let report = judge_seed(&plan, self.seed, verify)?;
         let observations = &report.outcome.observations;
         let (features, marks) = (observations.features().to_vec(), observations.marks().to_vec());
         Ok(TrialResult { verdict: report.verdict_without_statistics(), features, marks })

@@ -10,6 +10,7 @@ use quorate_engine::groups::group_in_order;
 use quorate_engine::state::log::Snapshot;
 use quorate_engine::state::{Datum, StateVariable};
 use quorate_run::measure::{Measure, MissingRule, RunRow};
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::events::StateReading;
@@ -45,7 +46,7 @@ impl OutcomeQuestion {
     pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, bool, RunRow), RunFailure> {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
-        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
+        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All)?;
         Ok((self.value(&run), has_retried(&run), run.row()))
     }
 
@@ -69,7 +70,7 @@ impl OutcomeQuestion {
         }
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
-        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics).ok()?;
+        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All).ok()?;
         paths.iter().find_map(|(path, query)| {
             let snapshot = &run.answer_to(query)?.states;
             let states = || snapshot.states.iter().filter_map(|(node, state)| Some((node, state.as_ref()?)));
@@ -194,7 +195,7 @@ impl Subject {
     fn explain_lack(&self, plan: &Plan, seed: u64) -> Option<String> {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
-        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics).ok()?;
+        let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All).ok()?;
         let reason = match self {
             Subject::FirstLeader => "no node became the leader".to_string(),
             Subject::State { reading, at, .. } => {
@@ -209,7 +210,7 @@ impl Subject {
             }
             Subject::Measure(measure) => measure.inputs.iter().find_map(|input| {
                 let call = plan.event_measure(input)?.ok()?;
-                Some(call.value(run.answer_to(&call.query)?, Time(plan.duration), &run.outcome).err()?.to_string())
+                Some(call.value(run.answer_to(&call.query)?, Time(plan.duration), run.whole()).err()?.to_string())
             })?,
         };
         Some(format!("No run has a value: {reason}."))

@@ -10,6 +10,7 @@ use quorate_run::measure::{Measure, RunRow};
 use quorate_run::run::{RunFailure, trace_adjusted_seed};
 use quorate_scenario::events::StateReading;
 use quorate_scenario::expect::{Formula, Infinite};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::plan::Plan;
 
 pub(crate) const OUTCOMES_MAX: usize = 100;
@@ -163,8 +164,9 @@ impl MomentQuestion {
         let plan = plan.for_seed(seed);
         check_size(&plan).map_err(|message| RunFailure::new("nodes", message))?;
         let selection = TraceSelection { until, ..TraceSelection::default() };
-        let (run, trace) =
-            trace_adjusted_seed(&plan, seed, selection, |settings| settings.traced_states = Some(StateDetail::Moments))?;
+        let (run, trace) = trace_adjusted_seed(&plan, seed, selection, Horizon::Duration, |settings| {
+            settings.traced_states = Some(StateDetail::Moments)
+        })?;
         let log = trace.state_log().expect("the states were requested");
         // A run may end with its last event. The state after that event lasts.
         let end = if plan.until == StopCondition::Duration { Time(plan.duration) } else { trace.ended + 1 };

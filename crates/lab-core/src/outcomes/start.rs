@@ -4,6 +4,7 @@ use quorate_engine::event_queries::Query;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_run::measure::Measure;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use quorate_scenario::plan::Plan;
 
@@ -55,6 +56,6 @@ pub(crate) fn states_at(mut plan: Plan, seed: u64, at: Time) -> Result<Vec<(Node
     let Some(variable) = plan.protocol.state.first() else { return Ok(Vec::new()) };
     let call = format!("state({}, at = {at})", variable.name);
     Measure::for_plan(&call, &mut plan).map_err(|error| RunFailure::new("", error.message))?;
-    let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
+    let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All)?;
     Ok(run.answer_to(&Query::States(at)).map(|answer| answer.states.states.clone()).unwrap_or_default())
 }

@@ -72,7 +72,7 @@ impl Cause {
             duration: plan.duration,
             lasting_faults: 0,
             checks: worst_check(&report),
-            has_converged: report.outcome.convergence.since.is_some(),
+            has_converged: report.whole().convergence.since.is_some(),
             has_operations: !report.outcome.operations.is_empty(),
         };
         let start = cause.choose_controls(starts, request, find_first)?;
@@ -151,7 +151,7 @@ impl Cause {
             // must not get worse.
             (Symptom::Beyond(distance), Symptom::Beyond(original)) => !self.is_guessed || distance <= original,
             (Symptom::NoValue, _) => {
-                report.outcome.convergence.since.is_some() == self.has_converged
+                report.whole().convergence.since.is_some() == self.has_converged
                     && report.outcome.operations.is_empty() != self.has_operations
             }
             _ => true,

@@ -26,7 +26,7 @@ impl Shrinker<'_> {
             return false;
         }
         let Ok(report) = run(&self.plan, self.plan.seed) else { return false };
-        let violations = &report.outcome.violations;
+        let violations = &report.whole().violations;
         let violation = violations.iter().find(|violation| !failure.is_bound && violation.broken.property == failure.property);
         let violated_at = violation.map(|found| found.at);
         let duration = self.plan.duration;

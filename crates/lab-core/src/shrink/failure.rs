@@ -8,7 +8,7 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::panics::NO_PANICS;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
-use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
+use quorate_run::run::{RunFailure, RunReport, Verify, judge_seed, status_of_check};
 use quorate_scenario::events::Missing;
 use quorate_scenario::expect::checks::check_name;
 use quorate_scenario::expect::{Claim, Expectation, VerdictStatus};
@@ -133,8 +133,8 @@ impl Failure {
 
     fn of_report(plan: &Plan, report: &RunReport<'_>, property: String, is_bound: bool) -> Failure {
         let check = check_of(plan, &property);
-        let mut violations = report.outcome.violations.iter();
-        let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.outcome.ended);
+        let mut violations = report.whole().violations.iter();
+        let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.whole().ended);
         let is_liveness = report.outcome.findings.iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
             symptom: symptom(report, &property, is_bound),
@@ -148,7 +148,7 @@ impl Failure {
             extra_time: plan.duration.clamp(SECOND, 60 * SECOND),
             late_answers: 0,
             event_count: report.outcome.events,
-            panic_location: report.outcome.panic().map(|panic| panic.location.clone()),
+            panic_location: report.whole().panic().map(|panic| panic.location.clone()),
         };
         if failure.may_be_cut_off(plan)
             && let Ok(longer) = run(&failure.lengthened(plan), report.seed)
@@ -193,7 +193,7 @@ impl Failure {
     }
 
     fn compare(&self, report: &RunReport<'_>) -> Recurrence {
-        if report.outcome.panic().is_some_and(|panic| Some(&panic.location) != self.panic_location.as_ref()) {
+        if report.whole().panic().is_some_and(|panic| Some(&panic.location) != self.panic_location.as_ref()) {
             return Recurrence::Error;
         }
         match self.symptom_in(report) {
@@ -210,7 +210,7 @@ impl Failure {
 }
 
 pub(super) fn run(plan: &Plan, seed: u64) -> Result<RunReport<'_>, RunFailure> {
-    run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)
+    judge_seed(plan, seed, Verify::IfExpected)
 }
 
 /// The check that an expectation names, or else the property itself.
@@ -242,7 +242,7 @@ fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {
 /// `None` if the check is not judged, as when it saw no case. It has then neither held nor failed.
 fn check_status(report: &RunReport<'_>, name: &str) -> Option<VerdictStatus> {
     // A report lists this check only if it is violated.
-    if name == NO_PANICS && report.outcome.panic().is_none() {
+    if name == NO_PANICS && report.whole().panic().is_none() {
         return Some(VerdictStatus::Held);
     }
     let check = report.checks.iter().find(|check| check.name == name && !matches!(check.verdict, Verdict::NotJudged(_)))?;
@@ -255,7 +255,7 @@ fn missing_reasons(report: &RunReport<'_>, property: &str) -> Vec<Discriminant<M
 }
 
 fn unanswered(report: &RunReport<'_>) -> usize {
-    report.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count()
+    report.whole().operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count()
 }
 
 /// The error for a run in which `property`, or every property, does not fail.

@@ -157,7 +157,7 @@ pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
     let protocol = report.plan.protocol.0;
     let is_action_check =
         |name: &str| protocol.action_checks.iter().any(|check| check.name == name) || protocol.is_cost_check(name);
-    let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
+    let mut violations = report.whole().violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
     let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
     let check =

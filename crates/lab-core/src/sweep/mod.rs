@@ -50,11 +50,14 @@ use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
 use quorate_run::measure::{RunNotes, RunRow};
 use quorate_run::run::wanted::WantedMetrics;
-use quorate_run::run::{PhaseProbe, RunFailure, simulate};
+use quorate_run::run::{PhaseProbe, RunFailure, RunReport, simulate};
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::plan::Plan;
+use quorate_scenario::plan::distribution::Distribution;
 use shared_runs::SharedRuns;
+use std::fmt::Debug;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// A sweep that is ready to run.
 #[derive(Clone, Debug)]
@@ -70,6 +73,12 @@ pub struct Sweep {
     shared_runs: SharedRuns,
     /// For each point, the runs of its first seeds, if they are known.
     earlier_runs: Vec<Vec<RunRow>>,
+    observers: Vec<Arc<dyn RunObserver>>,
+}
+
+/// Sees each run that a sweep simulates, in any order.
+pub trait RunObserver: Debug + Send + Sync {
+    fn observe(&self, point: u64, run: &RunReport<'_>);
 }
 
 /// The column index of a metric that the rows do not have.
@@ -128,7 +137,16 @@ impl Sweep {
         let hashes: Vec<u64> = plans.iter().map(|plan| identity(plan).to_string().wire_digest()).collect();
         manifest.plan = plan_hash(&manifest, &quantity_columns, &hashes);
         let shared_runs = SharedRuns::new(&manifest, &plans, &hashes);
-        Ok(Sweep { manifest, plans, column_indices, quantity_columns, has_caveats_column, shared_runs, earlier_runs: Vec::new() })
+        Ok(Sweep {
+            manifest,
+            plans,
+            column_indices,
+            quantity_columns,
+            has_caveats_column,
+            shared_runs,
+            earlier_runs: Vec::new(),
+            observers: Vec::new(),
+        })
     }
 
     /// Limits the work that an interruption loses, by simulating one seed of the first and the last point. Counting events rather
@@ -199,6 +217,15 @@ impl Sweep {
         &self.plans
     }
 
+    /// Makes the runs of a point measure these for its observers. That changes no row.
+    pub fn set_distributions(&mut self, point: u64, distributions: Vec<Distribution>) {
+        self.plans[point as usize].distributions = distributions;
+    }
+
+    pub fn add_observer(&mut self, observer: Arc<dyn RunObserver>) {
+        self.observers.push(observer);
+    }
+
     /// Runs the simulation for a row.
     ///
     /// # Errors
@@ -210,7 +237,8 @@ impl Sweep {
             return Ok(run.clone());
         }
         let probe = PhaseProbe::new(&self.plans[point as usize], seed_index, self.manifest.seeds);
-        self.shared_runs.get_or_run(point, seed_index, || probe.run(seed, &WantedMetrics::All))
+        let observe = |run: &RunReport<'_>| self.observers.iter().for_each(|observer| observer.observe(point, run));
+        self.shared_runs.get_or_run(point, seed_index, || probe.run_observed(seed, &WantedMetrics::All, &observe))
     }
 
     /// The runs behind some rows, which have all columns. `None` if the evidence is not theirs.

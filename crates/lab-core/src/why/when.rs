@@ -6,7 +6,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Branch;
 use quorate_engine::time::{Nanos, Time};
-use quorate_run::run::{RunFailure, simulate};
+use quorate_run::run::{RunFailure, Verify, judge_seed};
 use quorate_scenario::plan::{Plan, branch_off};
 
 const GRID_INTERVALS: u64 = 8;
@@ -24,6 +24,7 @@ pub struct Inevitability {
     pub(crate) outcome: Outcome,
     /// `None` if the failure is found only when the run has ended.
     pub(crate) violated_at: Option<Time>,
+    final_check: Option<&'static str>,
     /// The last moment, at which the failure has happened.
     pub(crate) end: Time,
     /// All moments are multiples of this.
@@ -56,16 +57,29 @@ impl Inevitability {
             return Err(RunFailure::new("--seeds", "--when needs at least one branch at each moment; raise --seeds"));
         }
         let (failure, plan) = Failure::find(plan, seed, property)?;
-        let outcome = simulate(&plan, seed)?;
+        let outcome = judge_seed(&plan, seed, Verify::IfExpected)?.whole().clone();
         let expectation = plan.expectations.iter().find(|expectation| expectation.name == failure.property);
         let check = expectation.map_or(Some(failure.property.as_str()), |expectation| expectation.claim.check());
         let violation = outcome.violations.iter().find(|violation| Some(violation.broken.property) == check);
         let violated_at = violation.map(|violation| violation.at);
         // A branch precedes the events of its own instant.
-        let last = (violated_at.unwrap_or(outcome.ended).0 + 1).min(plan.duration);
+        let last = (violated_at.unwrap_or(outcome.ended).0 + 1).min(outcome.end().0);
+        // No later event undoes such a violation, so a branch ends with it.
+        let final_check = violation.map(|violation| violation.broken.property);
         let step = 10_u64.pow(last.ilog10().saturating_sub(4));
         let end = Time(last.next_multiple_of(step));
-        Ok(Inevitability { failure, plan, seed, outcome, violated_at, end, step, branch_count, moments: ChunkMap::new() })
+        Ok(Inevitability {
+            failure,
+            plan,
+            seed,
+            outcome,
+            violated_at,
+            final_check,
+            end,
+            step,
+            branch_count,
+            moments: ChunkMap::new(),
+        })
     }
 
     /// The moment to try next: first those of the grid, from the last to the first. `None` when the experiment is complete.
@@ -88,6 +102,7 @@ impl Inevitability {
     pub fn recurrence(&self, at: Time, index: u64) -> Recurrence {
         let mut plan = self.plan.clone();
         plan.set_branches(branch_off(self.plan.branches(), Branch::new(at, FIRST_SEED + index)));
+        plan.settings.final_check = self.final_check;
         self.failure.recurrence(&plan, self.seed)
     }
 

@@ -9,6 +9,7 @@ use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Field, OptionType};
 use quorate_harness::registry::{Protocol, Registry};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::Key;
 use serde_json::{Value, json};
@@ -38,10 +39,14 @@ impl Topic {
                 let meaning_json = |meaning: &CheckMeaning| json!({ "summary": meaning.summary, "protocols": meaning.protocols });
                 json!({ "protocols": protocols, "meanings": meanings.iter().map(meaning_json).collect::<Vec<_>>() })
             }
-            Topic::Metric(metric, protocols) if protocols.is_empty() => {
-                with_twin(metric, json!({ "unit": metric.unit(), "is_headline": is_headline(metric.name) }))
+            Topic::Metric(metric, protocols) if protocols.is_empty() => with_twin(
+                metric,
+                json!({ "unit": metric.unit(), "is_headline": is_headline(metric.name), "horizon": Horizon::of_metric(&[], metric.name).name() }),
+            ),
+            Topic::Metric(metric, protocols) => {
+                let horizon = super::horizon_of(registry, metric, protocols).name();
+                with_twin(metric, json!({ "unit": metric.unit(), "protocols": protocols, "horizon": horizon }))
             }
-            Topic::Metric(metric, protocols) => with_twin(metric, json!({ "unit": metric.unit(), "protocols": protocols })),
             Topic::Model(model) => {
                 let checks = CHECKS.iter().filter(|check| check.models.contains(&model.model)).map(|check| check.name);
                 json!({ "operations": model.operations, "check": model.check, "checks": checks.collect::<Vec<_>>() })
@@ -75,7 +80,7 @@ fn option_json(field: &Field) -> Value {
 fn protocol_json(protocol: &Protocol) -> Value {
     let name_and_summary = |name: &str, summary: &str| json!({ "name": name, "summary": summary });
     let variant = |variant: &Variant| json!({ "name": variant.name, "summary": variant.summary, "caught_by": variant.caught_by });
-    let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit(), "nature": metric.nature.name() });
+    let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit(), "nature": metric.nature.name(), "horizon": Horizon::of_metric(protocol.metrics, metric.name).name() });
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
     let rules = &protocol.build_rules();
     let option = |field: &Field| {

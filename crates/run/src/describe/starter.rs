@@ -3,6 +3,7 @@
 
 use super::template::{Base, EVENTS_MAX, SEEDS_TRIED, Template, template_from, write_comment};
 use crate::run::headlines::HeadlineRun;
+use crate::run::wanted::WantedMetrics;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{SECOND, format_duration};
@@ -75,7 +76,7 @@ pub(super) fn try_out(plan: &Plan, base: &Base) -> Option<String> {
     let is_headline = |name: &str| headlines::of_protocol(plan.protocol.0).any(|headline| headline.name == name);
     let mut worst = BOUNDS.map(|(_, measure)| is_headline(measure).then_some(0.0));
     for seed in plan.seed..plan.seed + SEEDS_TRIED {
-        let run = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics).ok()?;
+        let run = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All).ok()?;
         if run.verdict != VerdictStatus::Held || base.is_example && run.outcome.events > EVENTS_MAX {
             return None;
         }

@@ -11,7 +11,8 @@ use quorate_engine::nemesis::PATTERNS;
 use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::options::Field;
-use quorate_harness::registry::Protocol;
+use quorate_harness::registry::{Protocol, Registry};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::text::schema::Key;
 
 #[derive(Clone)]
@@ -114,6 +115,12 @@ impl Topic {
         };
         summary.to_string()
     }
+}
+
+/// The horizon of a [`Topic::Metric`].
+pub fn horizon_of(registry: &Registry, metric: &MetricInfo, protocols: &[&str]) -> Horizon {
+    let protocol = protocols.first().and_then(|name| registry.find(name));
+    Horizon::of_metric(protocol.map_or(&[], |protocol| protocol.metrics), metric.name)
 }
 
 /// Whether `entry` is a direct child of `section` whose name appears in `declared`, a list of `(name, summary)` pairs.

@@ -17,6 +17,7 @@ pub(super) fn run(log: &EventLog, run: &LoggedRun<'_>) -> EventTable {
         nodes: Integer = plan.nodes,
         duration_ns: Integer = plan.duration,
         end_ns: Integer = ending.at,
+        rest_ns: Integer = outcome.end().max(ending.at),
         stopped: Text = ending.cause(),
         round_ns: Integer = log.round,
         keeps: Text = match log.guarantee {

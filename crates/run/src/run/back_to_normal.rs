@@ -140,6 +140,7 @@ fn without_passing_faults(setup: &Setup, outcome: &Outcome) -> Setup {
     let mut calm = Setup { faults, script: Default::default(), ..setup.clone() };
     let settings = &mut calm.settings;
     settings.nemesis = None;
+    settings.extensions.clear();
     settings.branches.clear();
     settings.faults_before_branches.clear();
     calm

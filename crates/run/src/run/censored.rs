@@ -2,8 +2,9 @@
 
 use super::RunReport;
 use super::event_measures::EventMeasures;
-use super::measure::{accesses, fault_times};
+use super::measure::{accesses, coverage, fault_times};
 use super::ranking::{OperationTimes, are_all_answered};
+use super::reruns::has_busy_clients;
 use super::service::ServiceTimeline;
 use super::window::WindowedRun;
 use quorate_engine::OpId;
@@ -63,10 +64,11 @@ impl RunReport<'_> {
 
     /// The times of the operations in a scope, or only of those with this access.
     pub(super) fn operation_times(&self, window: Option<&WindowedRun<'_>>, access: Option<Access>) -> OperationTimes {
-        let operations = (0..).map(OpId).zip(&self.outcome.operations).zip(accesses(self.plan, &self.outcome));
+        let outcome = window.map_or(self.whole(), |window| window.outcome);
+        let operations = (0..).map(OpId).zip(&outcome.operations).zip(accesses(self.plan, outcome));
         let of_access = operations.filter(|(_, own)| access.is_none_or(|access| access == *own)).map(|(operation, _)| operation);
         let in_scope = of_access.filter(|(_, operation)| window.is_none_or(|window| window.has_requested(operation)));
-        OperationTimes::of(&self.outcome, in_scope.map(|(id, _)| id))
+        OperationTimes::of(outcome, in_scope.map(|(id, _)| id))
     }
 
     fn censored_latencies(&self, setup: &Setup, events: &EventMeasures<'_>) -> Vec<(Arc<str>, Censoring)> {
@@ -74,7 +76,7 @@ impl RunReport<'_> {
             return Vec::new();
         }
         let window = WindowedRun::new(self.plan, setup, &self.outcome);
-        let mut found = events.censored_operations(&self.outcome);
+        let mut found = events.censored_operations(self.outcomes());
         let declared = for_protocol(self.plan.protocol.0).filter(|metric| metric.nature == Nature::Latency);
         let latencies = Vec::from_iter(declared.map(|metric| metric.name).chain(EXTREME_LATENCIES).chain([SAMPLED_LATENCY]));
         let mut times_by_scope = ChunkMap::new();
@@ -102,7 +104,7 @@ impl RunReport<'_> {
         let possible = self.marks_of(name).into_iter().filter_map(|mark| match (mark, statistic_of(name)) {
             (Omission::Limit(Limit::LowerBound), _) => Some(f64::INFINITY),
             (Omission::Limit(Limit::ClientsPaused), _) if name == FAILOVER_TIME => {
-                let outage = self.outcome.headlines.as_ref()?.outage?;
+                let outage = self.whole().headlines.as_ref()?.outage?;
                 (outage.length_max > outage.length).then(|| seconds(outage.length_max))
             }
             (Omission::UnfinishedWaits { count, total, .. }, Statistic::Quantile(quantile))
@@ -113,15 +115,21 @@ impl RunReport<'_> {
             (Omission::UnfinishedWaits { oldest, .. }, _) if unit == Unit::Seconds => oldest.map(seconds),
             _ => None,
         });
-        let possible = possible.chain(self.possible_gap(setup, name)).reduce(f64::max)?;
+        let possible = possible.chain(self.possible_gap(setup, name)).chain(self.possible_coverage(name)).reduce(f64::max)?;
         Some(Censoring::open(listed, possible.max(listed)))
+    }
+
+    /// If clients send until the duration, their last updates are always on their way then.
+    fn possible_coverage(&self, metric: &str) -> Option<f64> {
+        let at_rest = self.at_rest.as_ref().filter(|_| metric == "convergence.coverage" && has_busy_clients(self.plan))?;
+        coverage(&at_rest.convergence)
     }
 
     /// For a metric of outages, what the waits that never ended could make of it.
     fn possible_gap(&self, setup: &Setup, metric: &str) -> Option<f64> {
         let (access, needs_fault) = match metric {
             "leader.longest_gap" | "leader.total_gap" => {
-                return self.outcome.leaderless.recovery.is_none().then_some(f64::INFINITY);
+                return self.whole().leaderless.recovery.is_none().then_some(f64::INFINITY);
             }
             "availability.longest_gap" => (None, false),
             "reads.longest_gap" => (Some(Access::Read), false),
@@ -131,13 +139,13 @@ impl RunReport<'_> {
             "writes.recovery" | FAILOVER_TIME => (Some(Access::Write), true),
             _ => return None,
         };
-        let faults = fault_times(&self.outcome);
+        let faults = fault_times(self.whole());
         // A recovery begins no sooner than the first fault.
         let since = if needs_fault { *faults.first()? } else { Time::ZERO };
-        let operations = self.outcome.operations.iter().zip(accesses(self.plan, &self.outcome));
+        let operations = self.whole().operations.iter().zip(accesses(self.plan, self.whole()));
         let operations = operations.filter(|(_, own)| access.is_none_or(|access| access == *own)).map(|(operation, _)| operation);
-        let service = ServiceTimeline::new(setup, operations, self.outcome.end());
-        let blockades = self.outcome.faults().periods(&[Impairment::Partitioned, Impairment::Paused]);
+        let service = ServiceTimeline::new(setup, operations, self.whole().end());
+        let blockades = self.whole().faults().periods(&[Impairment::Partitioned, Impairment::Paused]);
         // A recovery has no value if its outage is final.
         let is_open = !needs_fault && service.ends_in_outage(&faults);
         Some(if is_open { f64::INFINITY } else { seconds(service.longest_futile_wait(since, &blockades)) })

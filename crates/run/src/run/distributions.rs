@@ -19,7 +19,7 @@ impl RunReport<'_> {
             DistributionSource::Operations(scope) => return Ok(scope.select(self.latencies()).into_owned()),
             DistributionSource::Query(query) => *query,
         };
-        if (query.period_of_updates().is_some() || matches!(query, Query::CatchUp { .. })) && has_unseen_updates(&self.outcome) {
+        if (query.period_of_updates().is_some() || matches!(query, Query::CatchUp { .. })) && has_unseen_updates(self.whole()) {
             return Err(Missing::UnseenUpdates.to_string());
         }
         let answer = self.answer_to(&query).expect("the plan has asked the query");

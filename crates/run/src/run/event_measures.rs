@@ -1,5 +1,6 @@
 //! Asks the engine for the measures of events among a plan's slices, and reads their values from the outcome.
 
+use super::horizons::Outcomes;
 use super::parts::client_homes;
 use super::ranking::OperationTimes;
 use super::{RunReport, back_to_normal};
@@ -61,8 +62,9 @@ impl<'p> EventMeasures<'p> {
     }
 
     /// Adds what the run knows about its measures of events beyond their numbers.
-    pub(super) fn add_notes(&self, outcome: &Outcome, notes: &mut RunNotes) {
+    pub(super) fn add_notes(&self, outcomes: Outcomes<'_>, notes: &mut RunNotes) {
         for measure in self.measures.iter() {
+            let outcome = outcomes.of_query(&measure.query);
             let Some(answer) = self.answer(measure, outcome) else { continue };
             let name = || Arc::from(&*measure.name);
             let limits = measure.query.selections().filter_map(|selection| self.limit_of(selection, outcome));
@@ -74,8 +76,9 @@ impl<'p> EventMeasures<'p> {
 
     /// Ranks the operations without an answer in each latency that does not select by status, and adds the hung ones to each count
     /// that would have them if their clients gave up.
-    pub(super) fn censored_operations(&self, outcome: &Outcome) -> Vec<(Arc<str>, Censoring)> {
+    pub(super) fn censored_operations(&self, outcomes: Outcomes<'_>) -> Vec<(Arc<str>, Censoring)> {
         let censor = |measure: &EventMeasure| {
+            let outcome = outcomes.of_query(&measure.query);
             let answer = self.answer(measure, outcome)?;
             let times = OperationTimes::of(outcome, answer.operations.iter().copied());
             if matches!(measure.query, Query::Sizes(_)) && !answer.operations.is_empty() {
@@ -117,8 +120,9 @@ impl<'p> EventMeasures<'p> {
     }
 
     /// `None` if no measure of events has this name.
-    pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
+    pub(super) fn value(&self, name: &str, outcomes: Outcomes<'_>) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
+        let outcome = outcomes.of_query(&measure.query);
         Some(measure.value(self.answer(measure, outcome)?, outcome.end(), outcome))
     }
 }
@@ -137,13 +141,16 @@ impl RunReport<'_> {
     }
 
     pub fn answer_to(&self, query: &Query) -> Option<&EventValues> {
-        self.outcome.event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
+        self.outcomes()
+            .of_query(query)
+            .event_answers
+            .get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
     }
 
     /// The reason for each of the claim's measures of events that has no value.
     pub fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
         let measures = EventMeasures::of(self.plan);
-        let reasons = claim.inputs().into_iter().filter_map(|input| measures.value(input.source_name()?, &self.outcome)?.err());
+        let reasons = claim.inputs().into_iter().filter_map(|input| measures.value(input.source_name()?, self.outcomes())?.err());
         reasons.collect()
     }
 }

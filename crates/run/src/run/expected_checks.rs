@@ -1,7 +1,9 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
+use super::continuation::Continuation;
 use super::hangs::has_report_hung;
 use super::repairs::describe_outage;
+use super::rest::WholeRun;
 use super::{answered, back_to_normal, has_expectation_on, reruns, run_protocol};
 use quorate_check::checks::find_check;
 use quorate_engine::outcome::Outcome;
@@ -36,13 +38,13 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
 }
 
 /// Adds the expected checks that repeat the run. Longer runs do without them, because they cannot undo a violation.
-pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, run: &mut WholeRun) {
     let of_reads = plan.protocol.read_checks.iter();
     for check in of_reads.chain([&BACK_TO_NORMAL]).filter(|check| has_expectation_on(plan, check.name)) {
-        if report.outcome.panic().is_some() {
-            report.judge(check.name, Finding::nothing_seen(CUT_SHORT));
-        } else if let Some(finding) = judge_on_request(plan, job, check.name, &report.outcome) {
-            report.judge(check.name, finding);
+        if run.report.outcome.panic().is_some() {
+            run.report.judge(check.name, Finding::nothing_seen(CUT_SHORT));
+        } else if let Some(finding) = judge_on_request(plan, job, check.name, run) {
+            run.report.judge(check.name, finding);
         }
     }
 }
@@ -103,20 +105,26 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
-pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
-    let may_repeat = !has_report_hung(report);
-    let on_request = || may_repeat.then(|| judge_on_request(plan, job, name, &report.outcome)).flatten();
-    let mut finding = report.finding(name).or_else(on_request);
+pub(super) fn measure(job: &Job<'_>, run: &mut WholeRun, continuation: &Continuation<'_>, name: &'static str) -> Option<f64> {
+    let (plan, may_repeat) = (continuation.plan, !has_report_hung(&run.report));
+    let on_request = || may_repeat.then(|| judge_on_request(plan, job, name, run)).flatten();
+    let mut finding = run.report.finding(name).or_else(on_request);
     let is_decided =
         |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
     if may_repeat && !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
         let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
         let plan = Plan { expectations: vec![expectation], ..plan.clone() };
+        let report = &mut run.report;
         let (checks, findings) = (report.checks.clone(), report.outcome.findings.to_vec());
         report.checks.retain(|check| check.name == name);
         judge(&plan, job, report);
-        reruns::withdraw_premature_violations(&plan, job, report);
         finding = report.finding(name);
+        if finding.as_ref().is_some_and(Finding::is_refuted) {
+            let mut fork = continuation.fork();
+            fork.plan = &plan;
+            let later = reruns::await_open_checks(job, report, &mut fork, run.rest_time.is_some());
+            finding = later.as_ref().unwrap_or(report).finding(name);
+        }
         (report.checks, report.outcome.findings) = (checks, findings);
     }
     match finding?.status {
@@ -127,9 +135,9 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
 }
 
 /// Repeats the run for a check that only runs on request. Returns `None` for any other check.
-fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str, outcome: &Outcome) -> Option<Finding> {
+fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str, run: &WholeRun) -> Option<Finding> {
     if name == BACK_TO_NORMAL.name {
-        return Some(back_to_normal::judge(plan, job, outcome));
+        return Some(back_to_normal::judge(plan, job, run.outcome_at_duration()));
     }
     if plan.protocol.read_checks.iter().any(|check| check.name == name) {
         return Some(judge_own_history(plan, job, name).unwrap_or_else(|| Finding::nothing_seen("no client got an answer")));

@@ -310,7 +310,7 @@ impl RunReport<'_> {
     /// `None` unless this is a headline measure without a value.
     pub(super) fn why_headline_is_missing(&self, name: &str) -> Option<String> {
         of_protocol(self.plan.protocol.0).find(|headline| headline.name == name && self.metric(name).is_none())?;
-        let run = HeadlineRun::of(&self.outcome)?;
+        let run = HeadlineRun::of(self.outcomes().of_metric(name))?;
         let value = run.value(name);
         if let Some(omission) = value.omissions().next().filter(|_| !value.reading.is_never()) {
             return Some(note_on(omission));

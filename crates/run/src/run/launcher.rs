@@ -5,7 +5,8 @@ use quorate_harness::job::{Job, JobError, Report};
 use quorate_scenario::plan::Plan;
 
 pub(super) fn launch(plan: &Plan, job: &Job<'_>) -> Result<Report, JobError> {
-    match plan.protocol.launcher {
+    // The plan does not say how the run goes on.
+    match plan.protocol.launcher.filter(|_| job.setup.settings.extensions.is_empty()) {
         Some(launcher) => launcher(job, &|| plan.to_json().to_string()),
         None => (plan.protocol.run)(job),
     }

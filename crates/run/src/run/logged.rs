@@ -1,8 +1,8 @@
 //! Runs one seed with a log of all its events.
 
 use super::notes::Ending;
-use super::wanted::WantedMetrics;
-use super::{RunFailure, Verify, WindowedRun, measure_run};
+use super::traced::{TracedRun, trace_run};
+use super::{RunFailure, WindowedRun};
 use crate::measure::Caveats;
 use quorate_engine::Time;
 use quorate_engine::event_log::EventLog;
@@ -10,13 +10,14 @@ use quorate_engine::event_queries::Query;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::job::{Job, ReportDetail};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::plan::Plan;
 
 /// A finished run with its event log, or with its wait graph.
 pub struct LoggedRun<'p> {
     pub plan: &'p Plan,
     pub seed: u64,
+    /// Of the whole run. Each query has the answer of its horizon.
     pub outcome: Outcome,
     pub(crate) ending: Ending,
     /// What the run did other than planned.
@@ -47,26 +48,27 @@ pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
 
 /// `request` chooses what the run records.
 pub fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Settings)) -> Result<LoggedRun<'_>, RunFailure> {
-    let mut traced = None;
-    let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
-        let mut setup = job.setup.clone();
-        request(&mut setup.settings);
-        let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
-        let (report, trace) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, nothing)?;
-        traced = Some((setup, trace));
-        Ok(report)
-    })?;
-    let (setup, trace) = traced.expect("a successful traced run sets the trace");
+    let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
+    let TracedRun { run: report, trace, setup, at_rest } = trace_run(plan, seed, nothing, Horizon::Rest, &request)?;
     let WindowedRun { window, periods, .. } = WindowedRun::new(plan, &setup, &report.outcome);
+    let (ending, caveats, queries) = (report.ending(), report.caveats(), setup.settings.queries().to_vec());
+    let mut outcome = report.outcome;
+    if let Some(at_rest) = at_rest {
+        let earlier = std::mem::replace(&mut outcome, at_rest).event_answers;
+        let answers = queries.iter().zip(earlier).zip(&mut outcome.event_answers);
+        for ((_, earlier), answer) in answers.filter(|((query, _), _)| Horizon::of_query(query) == Horizon::Duration) {
+            *answer = earlier;
+        }
+    }
     Ok(LoggedRun {
         plan,
         seed,
-        ending: report.ending(),
-        caveats: report.caveats(),
-        outcome: report.outcome,
+        ending,
+        caveats,
+        outcome,
         trace,
         margins: (window.opens, window.closes),
         window_periods: periods,
-        queries: setup.settings.queries().to_vec(),
+        queries,
     })
 }

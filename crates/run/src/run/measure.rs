@@ -3,6 +3,7 @@
 use super::account::MessageAccount;
 use super::event_measures::EventMeasures;
 use super::headlines::HeadlineRun;
+use super::horizons::Outcomes;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
 use super::wanted::WantedMetrics;
@@ -15,7 +16,7 @@ use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::Setup;
-use quorate_engine::time::{Time, seconds};
+use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::Access;
 use quorate_scenario::expect::{MessageFilter, MetricRef, MetricSource};
 use quorate_scenario::metrics;
@@ -25,32 +26,36 @@ use std::cell::OnceCell;
 
 /// Computes the wanted metrics, in the order of [`metrics::for_protocol`]. `protocol_metrics` holds the protocol's own values.
 pub(super) fn metrics(
-    plan: &Plan,
+    outcomes: Outcomes<'_>,
     setup: &Setup,
-    outcome: &Outcome,
+    rest_time: Option<Nanos>,
     protocol_metrics: &[(&'static str, f64)],
     wanted: &WantedMetrics,
 ) -> Vec<(&'static str, Option<f64>)> {
+    let plan = outcomes.plan;
     let protocol_metric = |name: &str| protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
-    let inputs = SharedInputs::new(plan, setup, outcome);
-    let measure =
-        |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
+    let at_duration = SharedInputs::new(plan, setup, outcomes.at_duration, rest_time);
+    let at_rest = outcomes.at_rest.map(|outcome| SharedInputs::new(plan, setup, outcome, rest_time));
     let first_headline = metrics::COMMON.len() + metrics::leader_metrics(plan.protocol.0).len() + plan.protocol.metrics.len();
-    let run = inputs.headlines;
     let mut values = Vec::with_capacity(first_headline + metrics::headlines::HEADLINES.len());
     for (index, metric) in metrics::for_protocol(plan.protocol.0).enumerate().filter(|(index, _)| wanted.includes(*index)) {
-        let value =
-            if index < first_headline { measure(metric.name) } else { run.and_then(|run| run.value(metric.name).number()) };
+        let inputs = at_rest.as_ref().filter(|_| outcomes.goes_beyond_duration(metric.name)).unwrap_or(&at_duration);
+        let value = if index < first_headline {
+            common_metric(metric.name, inputs).unwrap_or_else(|| protocol_metric(metric.name)).filter(|value| !value.is_nan())
+        } else {
+            inputs.headlines.and_then(|run| run.value(metric.name).number())
+        };
         values.push((metric.name, value));
     }
     values
 }
 
 /// Computes those of [`metrics::EXTREME_LATENCIES`] that the plan asks for.
-pub(super) fn extreme_latencies(plan: &Plan, setup: &Setup, outcome: &Outcome) -> Vec<(&'static str, f64)> {
-    let window = || WindowedRun::new(plan, setup, outcome);
+pub(super) fn extreme_latencies(outcomes: Outcomes<'_>, setup: &Setup) -> Vec<(&'static str, f64)> {
+    let plan = outcomes.plan;
+    let window = || WindowedRun::new(plan, setup, outcomes.at_duration);
     let measure = |name: &str| match name {
-        "op.latency_min" => answered_operations(outcome).map(latency_s).reduce(f64::min),
+        "op.latency_min" => answered_operations(outcomes.whole()).map(latency_s).reduce(f64::min),
         "window.latency_min" => window().latencies().min().map(seconds),
         "window.latency_max" => window().latencies().max().map(seconds),
         _ => unreachable!("{name} is no extreme of latencies"),
@@ -73,14 +78,15 @@ struct SharedInputs<'r> {
     writes: OnceCell<ServiceTimeline>,
     window: WindowedRun<'r>,
     /// The latencies of the window, in seconds.
-    window_latencies: Vec<f64>,
-    is_overloaded: bool,
+    window_latencies: OnceCell<Vec<f64>>,
+    is_overloaded: OnceCell<bool>,
+    rest_time: Option<Nanos>,
     /// Only the final reads of some workloads show which updates a program has.
     measures_updates: bool,
 }
 
 impl<'r> SharedInputs<'r> {
-    fn new(plan: &'r Plan, setup: &'r Setup, outcome: &'r Outcome) -> SharedInputs<'r> {
+    fn new(plan: &'r Plan, setup: &'r Setup, outcome: &'r Outcome, rest_time: Option<Nanos>) -> SharedInputs<'r> {
         let window = WindowedRun::new(plan, setup, outcome);
         SharedInputs {
             plan,
@@ -92,8 +98,9 @@ impl<'r> SharedInputs<'r> {
             all_operations: OnceCell::new(),
             reads: OnceCell::new(),
             writes: OnceCell::new(),
-            window_latencies: window.latencies().map(seconds).collect(),
-            is_overloaded: window.overload().is_some(),
+            window_latencies: OnceCell::new(),
+            is_overloaded: OnceCell::new(),
+            rest_time,
             measures_updates: match plan.protocol.hides_updates {
                 true => do_states_show_updates(&outcome.convergence),
                 false => {
@@ -114,8 +121,11 @@ fn do_states_show_updates(convergence: &ConvergenceOutcome) -> bool {
 }
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
-fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>) -> Option<Option<f64>> {
-    let SharedInputs { plan, messages, window, window_latencies, is_overloaded, measures_updates, .. } = inputs;
+fn common_metric(name: &str, inputs: &SharedInputs<'_>) -> Option<Option<f64>> {
+    let SharedInputs { plan, messages, window, measures_updates, .. } = inputs;
+    let outcome = window.outcome;
+    let window_latencies = || inputs.window_latencies.get_or_init(|| window.latencies().map(seconds).collect());
+    let is_overloaded = || *inputs.is_overloaded.get_or_init(|| window.overload().is_some());
     let account = || inputs.account.get_or_init(|| MessageAccount::of(outcome));
     let sides = || inputs.sides.get_or_init(|| Sides::totals(plan.nodes, outcome));
     let faults = || inputs.fault_times.get_or_init(|| fault_times(outcome));
@@ -199,20 +209,20 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "ops.throughput" => {
             (outcome.ended.0 > 0).then(|| count_with_status(outcome, OperationStatus::Ok) as f64 / outcome.ended.seconds())
         }
-        "ops.goodput" => window.goodput(*is_overloaded),
+        "ops.goodput" => window.goodput(is_overloaded()),
         "ops.offered" => window.offered_rate(),
         "ops.unanswered" => {
             let unanswered = window.unanswered_count();
-            let requested = unanswered + window_latencies.len();
+            let requested = unanswered + window_latencies().len();
             (requested > 0).then(|| unanswered as f64 / requested as f64)
         }
-        "ops.overloaded" => count(u64::from(*is_overloaded)),
-        "window.answered" => count(window_latencies.len() as u64),
+        "ops.overloaded" => count(u64::from(is_overloaded())),
+        "window.answered" => count(window_latencies().len() as u64),
         "window.unknown" => count(window.unanswered_count() as u64),
-        "window.latency" => (!window_latencies.is_empty()).then(|| quorate_scenario::statistics::mean(window_latencies)),
-        "window.latency_p50" => quantile_of(window_latencies.clone(), Quantile::P50),
-        "window.latency_p90" => quantile_of(window_latencies.clone(), Quantile::P90),
-        "window.latency_p99" => quantile_of(window_latencies.clone(), Quantile::P99),
+        "window.latency" => (!window_latencies().is_empty()).then(|| quorate_scenario::statistics::mean(window_latencies())),
+        "window.latency_p50" => quantile_of(window_latencies().clone(), Quantile::P50),
+        "window.latency_p90" => quantile_of(window_latencies().clone(), Quantile::P90),
+        "window.latency_p99" => quantile_of(window_latencies().clone(), Quantile::P99),
         "availability" => success_share(outcome.operations.iter()),
         "reads.availability" => success_share(operations(plan, outcome, Access::Read)),
         "writes.availability" => success_share(operations(plan, outcome, Access::Write)),
@@ -229,6 +239,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "leader.total_gap" => Some(seconds(outcome.leaderless.total)),
         "leader.changes" => count(outcome.takeover_count),
         "leader.recovery" => outcome.leaderless.recovery.map(seconds),
+        "rest.time" => inputs.rest_time.map(seconds),
         "events.total" => count(outcome.events),
         "updates.lost" if convergence.missing == 0 && has_reused_update_id(outcome) => None,
         "updates.lost" if convergence.replicated && has_unreported_updates(plan, outcome) => None,
@@ -260,18 +271,19 @@ fn success_share<'a>(operations: impl Iterator<Item = &'a OperationOutcome>) -> 
 
 /// Computes an entry of [`Plan::slices`]. `metrics` holds the other metrics of the run.
 pub(super) fn slice(
-    outcome: &Outcome,
+    outcomes: Outcomes<'_>,
     metrics: &[(&'static str, Option<f64>)],
     protocol_metrics: &[(&'static str, f64)],
     events: &EventMeasures<'_>,
     slice: &MetricRef,
 ) -> Option<f64> {
+    let outcome = outcomes.at_duration;
     slice.derive(outcome.end().seconds(), || match slice.of {
         MetricSource::Metric(name) => match metrics.iter().find(|(metric, _)| *metric == name) {
             Some((_, value)) => *value,
             None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
         },
-        MetricSource::Events(call) => events.value(call.text, outcome)?.ok(),
+        MetricSource::Events(call) => events.value(call.text, outcomes)?.ok(),
         MetricSource::Messages(ref filter) => message_count(outcome, filter),
         MetricSource::Check(_) | MetricSource::Derived(_) => None,
     })
@@ -291,7 +303,7 @@ pub(crate) fn is_required(update: &UpdateCoverage) -> bool {
 
 /// The fraction of live replicas that hold an update, averaged over the required updates. An update that was overwritten by an
 /// older one counts as having no holders.
-fn coverage(convergence: &ConvergenceOutcome) -> Option<f64> {
+pub(super) fn coverage(convergence: &ConvergenceOutcome) -> Option<f64> {
     let required: Vec<_> = convergence.updates.iter().filter(|update| is_required(update)).collect();
     let copies_held: u64 = required.iter().map(|update| if update.lost { 0 } else { u64::from(update.holders) }).sum();
     let copies_required = required.len() as u64 * u64::from(convergence.live);

@@ -11,7 +11,7 @@ pub(crate) mod assertions;
 mod back_to_normal;
 mod censored;
 pub(crate) mod check_tally;
-
+mod continuation;
 mod cut_short;
 pub mod diagnosis;
 mod distributions;
@@ -22,6 +22,8 @@ pub mod faults;
 mod goodput;
 pub mod hangs;
 pub mod headlines;
+mod horizons;
+mod idle;
 pub mod judgement;
 pub mod launcher;
 mod leftovers;
@@ -31,6 +33,7 @@ pub mod measure;
 mod multi_run;
 pub mod notes;
 mod omissions;
+mod open_waits;
 pub(crate) mod overload;
 pub(crate) mod parts;
 pub(crate) mod phase;
@@ -39,11 +42,13 @@ mod ranking;
 mod repairs;
 mod reruns;
 pub mod reservations;
+mod rest;
 pub mod run_set;
 pub(crate) mod sequential;
 mod service;
 pub mod sides;
 pub mod states;
+mod traced;
 mod vacuity;
 pub mod wanted;
 mod window;
@@ -56,8 +61,10 @@ use crate::measure::untested::UntestedTally;
 pub(crate) use account::MessageAccount;
 pub use check_tally::CheckSummary;
 pub use check_tally::summarise_checks;
+use continuation::{Continuation, pause_of};
 pub use diagnosis::DiagnosisTally;
 pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis};
+use horizons::Outcomes;
 pub use judgement::{Judgement, has_only_rate_expectations};
 pub use marks::MarkTally;
 pub use measure::answered_operations;
@@ -71,14 +78,16 @@ pub use phase::PhaseProbe;
 pub use plan_runs::PlanRuns;
 use quorate_check::Verdict;
 use quorate_check::history::History;
+use quorate_engine::Time;
 use quorate_engine::Wire;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
+use quorate_engine::headlines::Headlines;
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::panics::NO_PANICS;
 use quorate_engine::script::Record;
-use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::setup::{Pause, Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
 pub use quorate_harness::job::ReportDetail;
 use quorate_harness::job::{Check, Job, JobError, Report};
@@ -88,6 +97,7 @@ use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Censoring, Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use quorate_scenario::launch::run_protocol;
 pub use quorate_scenario::launch::{RunFailure, check_with_protocol};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::metrics::naming::follows_window;
 use quorate_scenario::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
 use quorate_scenario::plan::Plan;
@@ -128,8 +138,10 @@ pub struct RunReport<'p> {
     /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. The
     /// metrics of the run's parts follow, such as `service.wait(db)`.
     pub slices: Vec<(Arc<str>, Option<f64>)>,
-    /// Everything that the engine recorded.
+    /// Everything that the engine recorded until the duration, with the findings of the [whole run](RunReport::whole).
     pub outcome: Outcome,
+    /// `None` if the run has not gone on after its duration.
+    at_rest: Option<Box<Outcome>>,
     /// The protocol-specific section of the report, or null if the [`ReportDetail`] excluded it.
     pub evidence: serde_json::Value,
     /// The operations as clients saw them, if they were kept.
@@ -143,7 +155,7 @@ pub struct RunReport<'p> {
 /// # Errors
 /// Fails if options contradict each other, if the protocol does not support an operation, or if the run cannot finish.
 pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>, RunFailure> {
-    run_seed_with_detail(plan, seed, verify, ReportDetail::Evidence)
+    run_seed_with_detail(plan, seed, verify, ReportDetail::Evidence, &WantedMetrics::All)
 }
 
 /// Runs one seed and keeps only what summaries of many runs need.
@@ -160,19 +172,34 @@ pub fn run_seed_row_with(plan: &Plan, seed: u64, wanted: &WantedMetrics) -> Resu
 
 /// `plan` must have drawn the values of this seed.
 fn run_for_row<'p>(plan: &'p Plan, seed: u64, wanted: &WantedMetrics) -> Result<RunReport<'p>, RunFailure> {
-    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, wanted, |job| launcher::launch(plan, job))?;
+    let mut run =
+        measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, wanted, None, |job| launcher::launch(plan, job))?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
     Ok(run)
+}
+
+/// Runs one seed for its verdicts and its outcome. It has only the metrics that the verdicts need.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn judge_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_detail(plan, seed, verify, ReportDetail::Metrics, &WantedMetrics::for_verdicts(plan))
 }
 
 /// Runs one seed and keeps the level of detail selected by `detail`.
 ///
 /// # Errors
 /// Like [`run_seed`].
-pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+pub fn run_seed_with_detail<'p>(
+    plan: &'p Plan,
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    wanted: &WantedMetrics,
+) -> Result<RunReport<'p>, RunFailure> {
     let drawn = plan.for_seed(seed);
-    let run = measure_run(&drawn, seed, verify, detail, &WantedMetrics::All, |job| launcher::launch(&drawn, job))?;
+    let run = measure_run(&drawn, seed, verify, detail, wanted, None, |job| launcher::launch(&drawn, job))?;
     Ok(add_verdicts(&drawn, run).with_plan(plan))
 }
 
@@ -181,24 +208,19 @@ pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: Repo
 /// # Errors
 /// Like [`run_seed`].
 pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    trace_adjusted_seed(plan, seed, selection, |_| ())
+    trace_adjusted_seed(plan, seed, selection, Horizon::Rest, |_| ())
 }
 
+/// Like [`trace_seed`], for a trace that ends at the `horizon`.
 pub fn trace_adjusted_seed(
     plan: &Plan,
     seed: u64,
     selection: TraceSelection,
+    horizon: Horizon,
     adjust: impl Fn(&mut Settings),
 ) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    let (drawn, mut trace) = (plan.for_seed(seed), None);
-    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
-        let mut setup = job.setup.clone();
-        adjust(&mut setup.settings);
-        let (report, recorded) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, selection)?;
-        trace = Some(recorded);
-        Ok(report)
-    })?;
-    let mut trace = trace.expect("a successful traced run sets the trace");
+    let drawn = plan.for_seed(seed);
+    let traced::TracedRun { run, mut trace, .. } = traced::trace_run(&drawn, seed, selection, horizon, &adjust)?;
     let violations = run.findings().filter(|finding| finding.status == Status::Violated);
     trace.blamed_operations = violations.flat_map(|finding| finding.operations).collect();
     Ok((add_verdicts(&drawn, run).with_plan(plan), trace))
@@ -206,7 +228,7 @@ pub fn trace_adjusted_seed(
 
 /// Adds the verdicts on the expectations, and the overall verdict.
 fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
-    run.slices.extend(parts::measure_regions(plan, run.seed, &run.outcome));
+    run.slices.extend(parts::measure_regions(plan, run.seed, run.outcomes()));
     let mut untested = UntestedTally::default();
     untested.add_run(&run.untested());
     let verdicts = plan.expectations.iter().map(|expectation| {
@@ -226,15 +248,43 @@ fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     run
 }
 
-/// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
+/// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point. `idle_run`
+/// is the continuation of a similar run, which spares this one its own.
 fn measure_run<'p>(
     plan: &'p Plan,
     seed: u64,
     verify: Verify,
     detail: ReportDetail,
     wanted: &WantedMetrics,
-    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+    idle_run: Option<&Headlines>,
+    mut run: impl FnMut(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<RunReport<'p>, RunFailure> {
+    let mut request = RunRequest { seed, verify, detail, wanted, idle_run, end_min: Time::ZERO };
+    let (report, has_rested) = measure_request(plan, request, &mut run)?;
+    // Only the metrics show which waits are open. That is rare, so the run starts again for them.
+    let Some(end) = report.end_of_open_waits().filter(|_| has_rested) else { return Ok(report) };
+    drop(report);
+    request.end_min = end;
+    Ok(measure_request(plan, request, &mut run)?.0)
+}
+
+#[derive(Clone, Copy)]
+struct RunRequest<'r> {
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    wanted: &'r WantedMetrics,
+    idle_run: Option<&'r Headlines>,
+    /// A run that rests earlier goes on until then.
+    end_min: Time,
+}
+
+/// Also says whether the run has come to rest.
+fn measure_request<'p>(
+    plan: &'p Plan,
+    RunRequest { seed, verify, detail, wanted, idle_run, end_min }: RunRequest<'_>,
+    run: &mut dyn FnMut(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<(RunReport<'p>, bool), RunFailure> {
     let mut setup = plan.setup(seed);
     let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
@@ -248,33 +298,52 @@ fn measure_run<'p>(
     }
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
-    let mut report = run_with_checks(plan, &job, run)?;
-    withdraw_checks_if_off(&job, &mut report);
-    expected_checks::skip_pending_deadlines(plan, &mut report);
-    leftovers::require_rest(plan, &job, &mut report);
-    // These repeat the run.
+    let measures_idle_traffic = idle_run.is_none() && wanted.has_traffic_by_purpose(plan);
+    let pause = pause_of(plan, if measures_idle_traffic { Pause::Always } else { Pause::IfUnfinished });
+    let mut report = run_with_checks(plan, &job, pause, run)?;
+    let mut continuation = Continuation::of(plan, &job, &mut report);
+    // Each further run of code that has hung would take as long.
     if !hangs::has_report_hung(&report) {
-        reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
-        reruns::withdraw_premature_violations(plan, &job, &mut report);
-        leftovers::require_confirmation(plan, &mut report);
-        expected_checks::judge_by_repeating(plan, &job, &mut report);
         meter_final_window(plan, &job, &mut report)?;
-        if wanted.has_traffic_by_purpose(plan) {
-            reruns::measure_idle_traffic(plan, &job, &mut report.outcome);
-        }
     }
+    let mut whole = rest::complete(&job, report, &mut continuation, end_min);
+    withdraw_checks_if_off(&job, &mut whole.report);
+    let whole_setup = match whole.at_duration {
+        Some(_) => Cow::Owned(horizons::setup_until(&setup, whole.report.outcome.end())),
+        None => Cow::Borrowed(&setup),
+    };
+    let whole_job = Job { setup: &whole_setup, ..job.clone() };
+    let has_hung = hangs::has_report_hung(&whole.report);
+    if !has_hung {
+        expected_checks::judge_by_repeating(plan, &whole_job, &mut whole);
+    }
+    let measure_check = |metric: &MetricRef| expected_checks::measure(&whole_job, &mut whole, &continuation, metric.check()?);
+    let of_checks = Vec::from_iter(plan.slices.iter().map(measure_check));
+    let rest_time = whole.rest_time;
+    let (mut report, at_rest) = horizons::merge(plan, whole);
+    if measures_idle_traffic && !has_hung {
+        let headlines = at_rest.as_deref().unwrap_or(&report.outcome).headlines.as_deref();
+        let rest_since = headlines.map_or(Time::ZERO, Headlines::rest_since);
+        idle::measure_idle_traffic(&mut continuation, &mut report.outcome, rest_since);
+    }
+    if let Some((headlines, longer)) = report.outcome.headlines.as_mut().zip(idle_run)
+        && longer.end() >= headlines.end()
+    {
+        headlines.adopt_rest_of(Box::new(longer.clone()));
+    }
+    continuation.into_result()?;
     let history =
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
-    let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics, wanted);
+    let outcomes = Outcomes { plan, at_duration: &report.outcome, at_rest: at_rest.as_deref() };
+    let metrics = measure::metrics(outcomes, &setup, rest_time, &report.metrics, wanted);
     let of_parts = parts::reported(plan, &report.metrics);
     let sampled = SampledRun { plan, outcome: &report.outcome, checks: &report.checks };
     report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
-    report.metrics.extend(measure::extreme_latencies(plan, &setup, &report.outcome));
-    let mut value_of = |metric: &MetricRef| match metric.check() {
-        Some(check) => expected_checks::measure(plan, &job, &mut report, check),
-        None => measure::slice(&report.outcome, &metrics, &report.metrics, &events, metric),
+    report.metrics.extend(measure::extreme_latencies(outcomes, &setup));
+    let slice = |(metric, of_check): (&MetricRef, Option<f64>)| {
+        (metric.name.clone(), of_check.or_else(|| measure::slice(outcomes, &metrics, &report.metrics, &events, metric)))
     };
-    let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    let mut slices: Vec<_> = plan.slices.iter().zip(of_checks).map(slice).chain(of_parts).collect();
     for derived in &plan.derived_metrics {
         if let Some(index) = plan.slices.iter().position(|slice| slice.name == derived.metric.name) {
             slices[index].1 = derived.formula.value(derived.infinite, &|name| find_metric(&metrics, &slices, name));
@@ -289,12 +358,13 @@ fn measure_run<'p>(
         metrics,
         slices,
         outcome: report.outcome,
+        at_rest,
         evidence: report.evidence,
         history,
         censored: Vec::new(),
     };
     run.censored = run.find_censored(&setup, &events);
-    Ok(run)
+    Ok((run, rest_time.is_some() && !has_hung))
 }
 
 /// Commands repeat a run with further expectations and measures, which do not change its events.
@@ -353,9 +423,12 @@ fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result
 fn run_with_checks(
     plan: &Plan,
     job: &Job<'_>,
+    pause: Pause,
     run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<Report, RunFailure> {
-    let mut report = run_protocol(plan, || run(job))?;
+    let mut setup = job.setup.clone();
+    setup.settings.pause = pause;
+    let mut report = run_protocol(plan, || run(&Job { setup: &setup, ..job.clone() }))?;
     expected_checks::judge(plan, job, &mut report);
     cut_short::judge(&mut report);
     // Reports name the harm before the message that led to it.
@@ -363,7 +436,7 @@ fn run_with_checks(
     Ok(report)
 }
 
-/// Runs one seed and returns only the engine's outcome.
+/// Runs one seed until its duration, and returns only the engine's outcome.
 ///
 /// # Errors
 /// Like [`run_seed`].
@@ -393,17 +466,39 @@ pub(crate) fn record_with_evidence(
     if let Some(bytes_max) = script_bytes_max {
         setup.settings.script_bytes_max = Some(bytes_max);
     }
-    let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
-    let mut outcome = report.outcome;
+    let options = plan.options_of(seed);
+    let record = |setup: &Setup| run_protocol(plan, || (plan.protocol.run)(&plan.job(setup, &options)));
+    let Report { mut outcome, evidence, .. } = record(&setup)?;
+    // Only a script has draws after the duration.
+    if script_bytes_max != Some(0)
+        && !plan.protocol.is_opaque
+        && let Some(at_rest) = judge_seed(plan, seed, Verify::IfExpected)?.at_rest
+    {
+        let whole = record(&horizons::setup_until(&setup, at_rest.end()))?.outcome;
+        outcome.record = whole.record;
+        outcome.is_script_too_long = whole.is_script_too_long;
+    }
     let record = outcome.record.take().expect("recording is enabled in the setup");
-    Ok((outcome, *record, report.evidence))
+    Ok((outcome, *record, evidence))
 }
 
 impl RunReport<'_> {
     fn with_plan(self, plan: &Plan) -> RunReport<'_> {
-        let RunReport { plan: _, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history, censored } =
-            self;
-        RunReport { plan, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history, censored }
+        let RunReport {
+            plan: _,
+            seed,
+            verdict,
+            expectations,
+            checks,
+            metrics,
+            slices,
+            outcome,
+            at_rest,
+            evidence,
+            history,
+            censored,
+        } = self;
+        RunReport { plan, seed, verdict, expectations, checks, metrics, slices, outcome, at_rest, evidence, history, censored }
     }
 
     /// If the plan draws, renders the report with the scenario that the seed has drawn.
@@ -485,7 +580,7 @@ impl RunResults for RunReport<'_> {
     }
 
     fn latencies(&self) -> Cow<'_, Latencies> {
-        let all = latencies(&self.outcome);
+        let all = latencies(self.whole());
         if self.plan.window_margins().is_none() {
             return Cow::Owned(all);
         }

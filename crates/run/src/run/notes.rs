@@ -16,7 +16,7 @@ use quorate_harness::job::Check;
 use quorate_harness::judge::finding_of;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::expect::checks::conduct_checks;
-use quorate_scenario::metrics::{SAMPLED_MAXIMA, headlines};
+use quorate_scenario::metrics::{REST_TIME, SAMPLED_MAXIMA, headlines};
 use quorate_scenario::numbers::{format_count, format_seconds};
 use quorate_scenario::omissions::{Limit, Omission};
 use quorate_scenario::plan::Plan;
@@ -66,7 +66,8 @@ impl Ending {
 
 impl RunReport<'_> {
     pub(crate) fn ending(&self) -> Ending {
-        Ending::of(&self.checks, &self.outcome)
+        let whole = Ending::of(&self.checks, self.whole());
+        if whole.violated.is_some() { whole } else { Ending::of(&self.checks, &self.outcome) }
     }
 
     /// The caveats of this run alone, as far as they concern its scenario's measures.
@@ -119,12 +120,11 @@ impl RunReport<'_> {
             // A gap that the run ended in would have grown.
             notes.omissions.extend(gaps_until(name).iter().map(|gap| (Arc::from(*gap), Omission::Limit(Limit::LowerBound))));
         }
-        if let Some(run) = HeadlineRun::of(&self.outcome) {
-            for metric in headlines::of_protocol(self.plan.protocol.0) {
-                let value = run.value(metric.name);
-                notes.readings.extend(value.reading.is_never().then(|| (metric.name.into(), value.reading)));
-                notes.omissions.extend(value.omissions().map(|omission| (metric.name.into(), omission)));
-            }
+        for metric in headlines::of_protocol(self.plan.protocol.0) {
+            let Some(run) = HeadlineRun::of(self.outcomes().of_metric(metric.name)) else { continue };
+            let value = run.value(metric.name);
+            notes.readings.extend(value.reading.is_never().then(|| (metric.name.into(), value.reading)));
+            notes.omissions.extend(value.omissions().map(|omission| (metric.name.into(), omission)));
         }
         notes.omissions.extend(self.omissions().map(|(name, omission)| (name.into(), omission)));
         for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
@@ -136,19 +136,19 @@ impl RunReport<'_> {
                 _ => {}
             }
         }
-        let answers = &self.outcome.event_answers;
-        if answers.iter().any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
-            EventMeasures::of(&self.plan.for_seed(self.seed)).add_notes(&self.outcome, &mut notes);
+        let mut answers = self.outcome.event_answers.iter().chain(&self.whole().event_answers);
+        if answers.any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
+            EventMeasures::of(&self.plan.for_seed(self.seed)).add_notes(self.outcomes(), &mut notes);
         }
         notes
     }
 
     /// For a metric without a value: `Some` if the run was still waiting for it, with the value that it had reached, if that is known.
     fn wait_behind(&self, metric: &str) -> Option<Option<f64>> {
-        let convergence = &self.outcome.convergence;
+        let convergence = &self.whole().convergence;
         let has_diverged = convergence.replicated && convergence.since.is_none();
         let waited_since = |start: Option<Time>| {
-            let end = self.ending().violated.map_or_else(|| self.outcome.end(), |_| self.ending().at);
+            let end = self.ending().violated.map_or_else(|| self.whole().end(), |_| self.ending().at);
             end.since(start.unwrap_or(Time::ZERO))
         };
         let has_any = |name: &str| self.metric(name).is_some_and(|count| count > 0.0);
@@ -160,6 +160,7 @@ impl RunReport<'_> {
                 Some(waited_since(convergence.last_update).checked_div(round_length).map(|rounds| rounds as f64))
             }
             "messages.to_convergence" if has_diverged => Some(None),
+            REST_TIME => Some(None),
             "availability.recovery" | "reads.recovery" | "writes.recovery" | "leader.recovery" => Some(None),
             "availability.after_heal" => {
                 let heal = convergence.last_heal?;

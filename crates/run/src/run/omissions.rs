@@ -29,13 +29,13 @@ impl RunReport<'_> {
         let of_protocol = self.outcome.omissions.iter().filter(|(metric, _)| *metric == name);
         let mut marks = Vec::from_iter(of_protocol.map(|(_, omission)| *omission));
         marks.extend(self.metric(name).into_iter().flat_map(|value| omissions_of(self.qualify(name, value))));
-        let headlines = HeadlineRun::of(&self.outcome).filter(|_| is_headline(name));
+        let headlines = HeadlineRun::of(self.outcomes().of_metric(name)).filter(|_| is_headline(name));
         marks.extend(headlines.into_iter().flat_map(|run| run.value(name).omissions()));
         marks
     }
 
     fn qualify(&self, name: &str, value: f64) -> Measured {
-        let outcome = &self.outcome;
+        let outcome = self.outcomes().of_metric(name);
         let limit = |limit: Limit, applies: bool| omitting(value, applies.then_some(Omission::Limit(limit)));
         let without_success = |access: Option<Access>| {
             let is_success = |operation: &OperationOutcome| operation.status == OperationStatus::Ok;

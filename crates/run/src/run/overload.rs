@@ -22,6 +22,10 @@ const BUCKETS: usize = 5;
 const BURST_RESPONSES_MIN: usize = 2 * SLICES;
 /// From this utilisation on, a host or link has no capacity to spare.
 const SATURATION: f64 = 0.98;
+/// The same in a window so short that the wait for the first request counts.
+const SHORT_SATURATION: f64 = 0.9;
+/// A backlog is at least this share of the requests.
+const BACKLOG_SHARE_MIN: f64 = 1.0 / 3.0;
 
 /// The observation that shows a run to be overloaded.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -40,6 +44,8 @@ pub(crate) enum OverloadSign {
     Refusals(f64),
     /// This share of the last requests failed, and hosts crashed on full inboxes.
     Crashes(f64),
+    /// This share of the requests still waited behind a saturated host or link when the run ended.
+    Backlog(f64),
 }
 
 /// Examines the longest period of the window.
@@ -72,7 +78,8 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
     });
     let full_queue_sign =
         || [hosts, links, services].into_iter().flat_map(|load| &load.queues).find_map(|queue| period.full_queue(queue));
-    growth_sign.or_else(full_queue_sign).or_else(|| period.refusals()).or_else(|| period.crashes()).or_else(|| period.burst())
+    let limit_sign = || full_queue_sign().or_else(|| period.refusals()).or_else(|| period.crashes());
+    growth_sign.or_else(limit_sign).or_else(|| period.burst()).or_else(|| period.backlog())
 }
 
 /// The excess of load that chance explains among this many arrivals, as a share of them. The backlog of a queue that is loaded
@@ -189,6 +196,16 @@ impl<'w> Stretch<'w> {
         let growth_min = chance_share(responses.len() as f64) * self.length() as f64;
         (is_steady && median(SLICES - 1).saturating_sub(median(0)) as f64 >= growth_min)
             .then(|| OverloadSign::ResponseTimes(median(0), buckets[bucket_count - 1]))
+    }
+
+    /// Finds the same backlog if the run ends with the window, and so has no later responses.
+    fn backlog(self) -> Option<OverloadSign> {
+        let share =
+            self.significant_share(|operation| operation.ended().is_none()).filter(|share| *share >= BACKLOG_SHARE_MIN)?;
+        self.bottleneck().filter(|(_, utilisation)| *utilisation >= SHORT_SATURATION && !self.is_closed_loop())?;
+        let last = self.last_part(4);
+        let ended_count = self.requests().filter(|operation| operation.ended() >= Some(last.from)).count();
+        (last.requests().count() > ended_count).then_some(OverloadSign::Backlog(share))
     }
 
     /// Finds a queue that drops work until the end, and could not have served it with any length. A short queue also drops work

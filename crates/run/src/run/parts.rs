@@ -1,9 +1,10 @@
 //! Measures the parts of a run: those that its protocol reports, and its regions.
 
 use super::WindowedRun;
+use super::horizons::Outcomes;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::id::NodeId;
-use quorate_engine::outcome::{OperationOutcome, Outcome};
+use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::metric_of_table;
@@ -57,7 +58,7 @@ pub(super) fn reported(plan: &Plan, metrics: &[(&'static str, f64)]) -> Vec<(Arc
 }
 
 /// Measures the operations of each region, if clients have sent from several.
-pub(super) fn measure_regions(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<(Arc<str>, Option<f64>)> {
+pub(super) fn measure_regions(plan: &Plan, seed: u64, outcomes: Outcomes<'_>) -> Vec<(Arc<str>, Option<f64>)> {
     if plan.regions.len() < 2 {
         return Vec::new();
     }
@@ -74,11 +75,11 @@ pub(super) fn measure_regions(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<
         }
         regions
     };
-    let in_run = group(&mut outcome.operations.iter());
+    let in_run = group(&mut outcomes.whole().operations.iter());
     if in_run.len() < 2 {
         return Vec::new();
     }
-    let in_window = plan.window_margins().map(|_| group(&mut WindowedRun::new(plan, &setup, outcome).operations()));
+    let in_window = plan.window_margins().map(|_| group(&mut WindowedRun::new(plan, &setup, outcomes.at_duration).operations()));
     let mut measured: Vec<(Arc<str>, Option<f64>)> = Vec::new();
     for (regions, metrics) in [in_run, in_window.unwrap_or_default()].iter().zip(REGION_METRICS.chunks(4)) {
         for (index, region) in regions {

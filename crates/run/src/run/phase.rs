@@ -2,7 +2,7 @@
 //! the protocol's timers. [`crate::measure::phase`] draws the conclusion.
 
 use super::wanted::WantedMetrics;
-use super::{ReportDetail, RunFailure, RunReport, Verify, hangs, id_of_scenario, launcher, measure_run, run_seed_row_with};
+use super::{ReportDetail, RunFailure, RunReport, Verify, hangs, id_of_scenario, launcher, measure_run};
 use crate::measure::RunRow;
 use crate::measure::phase::{FixedFaults, REPETITIONS_MAX, ShiftedRun};
 use quorate_engine::outcome::Outcome;
@@ -64,15 +64,28 @@ impl<'p> PhaseProbe<'p> {
         self.row_with(run, &WantedMetrics::All)
     }
 
-    /// Takes the place of [`run_seed_row_with`].
+    /// Takes the place of [`super::run_seed_row_with`].
     ///
     /// # Errors
     /// Like [`super::run_seed`].
     pub fn run(&self, seed: u64, wanted: &WantedMetrics) -> Result<RunRow, RunFailure> {
-        match self.number {
-            None => run_seed_row_with(self.plan, seed, wanted),
-            Some(_) => super::run_for_row(&self.plan_for(seed), seed, wanted).map(|run| self.row_with(&run, wanted)),
-        }
+        self.run_observed(seed, wanted, &|_| ())
+    }
+
+    /// Like [`PhaseProbe::run`]. `observe` gets the report, which lacks the verdicts on expectations.
+    ///
+    /// # Errors
+    /// Like [`super::run_seed`].
+    pub fn run_observed(
+        &self,
+        seed: u64,
+        wanted: &WantedMetrics,
+        observe: &dyn Fn(&RunReport<'_>),
+    ) -> Result<RunRow, RunFailure> {
+        let plan = self.plan_for(seed);
+        let run = super::run_for_row(&plan, seed, wanted)?;
+        observe(&run);
+        Ok(self.row_with(&run, wanted))
     }
 
     fn row_with(&self, run: &RunReport<'_>, wanted: &WantedMetrics) -> RunRow {
@@ -87,13 +100,19 @@ impl<'p> PhaseProbe<'p> {
         let (faults, phase) = fixed_faults(self.plan, &run.outcome)?;
         let delay = delay_of(number, faults.period);
         let mut plan = self.plan.with_later_faults(run.seed, delay);
+        // Nobody reads the verdicts of the repetition.
+        let measures_no_check = plan.slices.iter().all(|slice| slice.check().is_none());
+        plan.only_measures |= measures_no_check;
+        plan.settings.skips_invariants = measures_no_check;
         // A class then takes this for a repetition, in which it neither prints nor writes files.
         plan.settings.scenario_id = plan.checksum_of_class().map(|_| id_of_scenario(run.plan));
         // A launcher is faster, but parses the scenario again. That is valid if all faults have moved, and none beyond the run.
         let ends_in_time = |entry: &FaultEntry| entry.at.0 + entry.duration.unwrap_or(0) < plan.duration;
         let is_valid = faults.count == plan.faults.len() as u64 && plan.faults.iter().all(ends_in_time);
         let launch = |job: &Job<'_>| if is_valid { launcher::launch(&plan, job) } else { (plan.protocol.run)(job) };
-        let later = measure_run(&plan, run.seed, Verify::IfExpected, ReportDetail::Metrics, wanted, launch).ok()?;
+        // The idle traffic does not depend on when a fault struck.
+        let idle_run = run.outcome.headlines.as_ref().and_then(|headlines| headlines.continuation.as_deref());
+        let later = measure_run(&plan, run.seed, Verify::IfExpected, ReportDetail::Metrics, wanted, idle_run, launch).ok()?;
         if later.ending().violated.is_some() || later.outcome.cut_short.is_some() {
             return None;
         }

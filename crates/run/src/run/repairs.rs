@@ -7,8 +7,7 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::random::Probability;
-use quorate_engine::setup::Setup;
-use quorate_engine::time::Time;
+use quorate_engine::setup::{Extension, Setup};
 use quorate_harness::liveness::{TOLERATED_LOSS, lossy_links};
 
 const NAMED_MAX: usize = 5;
@@ -57,16 +56,10 @@ impl<'a> Repairs<'a> {
         self.episodes.iter().all(|episode| repair(self.outcome.faults(), episode).is_none())
     }
 
-    /// The setup in which the faults end where the run ended.
-    pub(super) fn at_end(&self) -> Setup {
-        let mut setup = self.setup.clone();
-        let end = Time(setup.duration);
-        let repairs = self.episodes.iter().filter_map(|episode| repair(self.outcome.faults(), episode));
-        setup.faults.extend(repairs.map(|fault| ScheduledFault::new(end, fault)));
-        if self.lifts_losses() {
-            setup.settings.lossless_links_from = Some(end);
-        }
-        setup
+    /// The changes with which the faults end where the run has stopped.
+    pub(super) fn at_end(&self) -> Extension {
+        let repairs = self.episodes.iter().filter_map(|episode| repair(self.outcome.faults(), episode)).collect();
+        Extension { repairs, lifts_losses: self.lifts_losses(), ..Extension::default() }
     }
 
     /// The setup without the faults.

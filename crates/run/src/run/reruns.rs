@@ -1,27 +1,26 @@
-//! Tells a violation of liveness from a run that ended too soon.
+//! Tells a violation of liveness from a protocol that is still at work.
 //!
-//! A check such as `converges` or `termination` looks at the end of a run, where a correct protocol may still be at work. A run is
-//! a prefix of every longer run with the same seed, so this module repeats the run with a quiet period at its end, in which no
-//! client starts an operation. If the check holds then, the original run was too short to decide it. The method needs no knowledge
-//! of the protocol or of the check. With such runs, [`lasting_faults`] tells likewise whether faults prevented progress.
+//! A check such as `converges` or `termination` looks at the end of a run. So this module lets the run go on for ever longer quiet
+//! periods, in which no client starts an operation, until the check holds or nothing changes. The method needs no knowledge of the
+//! protocol or of the check. With such periods, [`lasting_faults`] tells likewise whether faults prevented progress.
 //!
 //! The constants below set the length of the quiet period. A round is the protocol's `interval`, or else 1 s. The longest timer
 //! is chosen among those armed at the end of the run, and the durations that the scenario sets in options.
 
 mod lasting_faults;
-mod rest;
 mod stranded;
 
-use super::{answered, answered_operations, has_expectation_on, run_with_checks};
+use super::continuation::{Continuation, work};
+use super::{answered, answered_operations, has_expectation_on, rest};
 pub(super) use lasting_faults::excuse_violations_that_await_repairs;
 use quorate_check::Verdict;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::{Outcome, StopReason};
-use quorate_engine::setup::{Setup, StopCondition};
+use quorate_engine::setup::RestLimits;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::{LoadModel, RequestTrace};
 use quorate_harness::check_info::CheckInfo;
-use quorate_harness::job::{Job, Report, ReportDetail};
+use quorate_harness::job::{Job, Report};
 use quorate_harness::judge::{
     Finding, LINEARIZABLE, NOTHING_LEFT_OVER, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of,
     verdict_of,
@@ -30,18 +29,19 @@ use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_scenario::expect::checks::ANSWERED;
 use quorate_scenario::plan::Plan;
-pub(super) use rest::measure_idle_traffic;
 
 /// No later event undoes a violation of these checks.
 const SAFETY_CHECKS: [CheckInfo; 5] =
     [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, READS_WERE_WRITTEN, DIGESTS_MATCH_STATES];
 
-/// The first quiet period is as long as the run, and each further one is this many times as long as the one before.
-const GROWTH: u64 = 4;
+/// Each quiet period is this many times as long as the one before. A violation stands only after one that is as long as the run.
+pub(super) const GROWTH: u64 = 4;
+/// A run that may come to rest is first judged again after one part in so many of its duration.
+const FIRST_QUIET_DIVISOR: u64 = GROWTH * GROWTH;
 /// A violation stands only after a quiet period of this many rounds, because a short run may end before any timer fires.
-const QUIET_ROUNDS_MIN: u64 = 20;
+pub(super) const QUIET_ROUNDS_MIN: u64 = 20;
 /// Beyond [`QUIET_ROUNDS_MIN`], a quiet period lasts at most this many times as long as the run or its longest timer.
-const QUIET_DURATIONS_MAX: u64 = 256;
+pub(super) const QUIET_DURATIONS_MAX: u64 = 256;
 /// Beyond [`QUIET_ROUNDS_MIN`], a quiet period may take this many times the [`work`] of the run, or [`WORK_BUDGET_MIN`].
 const WORK_FACTOR_MAX: u64 = 16;
 const WORK_BUDGET_MIN: u64 = 1_000_000;
@@ -57,19 +57,62 @@ const TIMERS_AWAITED: u64 = 2;
 /// once at each node of a ring.
 const LONG_TIMERS_AWAITED: u64 = 16;
 
-/// Makes each violation undecided that a longer run does not confirm. Undecided checks that hold in that run get the same advice.
-pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: &mut Report) {
-    let suspects = if report.outcome.stopped == StopReason::Quiet { Vec::new() } else { suspects(plan, job, report) };
-    let (leftovers, others) = suspects.into_iter().partition(is_leftover);
-    let unconfirmed =
-        [others, leftovers].map(|suspects| try_longer_runs(plan, job, &report.outcome, suspects, &mut is_unsettled));
-    for (mut finding, remedy) in unconfirmed.into_iter().flatten() {
+/// If the run `may_go_on`, and that decides its open checks, returns the longer run, which `run` then continues. Otherwise makes each
+/// violation undecided that a longer run does not confirm.
+pub(super) fn await_open_checks(
+    job: &Job<'_>,
+    report: &mut Report,
+    run: &mut Continuation<'_>,
+    may_go_on: bool,
+) -> Option<Report> {
+    let plan = run.plan;
+    let open = if report.outcome.stopped == StopReason::Quiet { Vec::new() } else { open_checks(plan, job, report) };
+    let mut may_rest = may_go_on
+        && open.iter().any(Finding::is_refuted)
+        && !has_disk_capacity(job)
+        && !rest::is_overloaded(plan, job, &report.outcome);
+    let (leftovers, others): (Vec<_>, Vec<_>) = open.into_iter().partition(is_leftover);
+    let mut unconfirmed = Vec::new();
+    for (mut suspects, is_awaited) in [(others, true), (leftovers, has_expectation_on(plan, NOTHING_LEFT_OVER.name))] {
+        may_rest &= is_awaited;
+        suspects.retain(|finding| may_rest || finding.status != Status::TooShort);
+        if !suspects.iter().any(Finding::is_refuted) {
+            continue;
+        }
+        let mut longer_run = if may_rest { run.split_off() } else { run.fork() };
+        match try_longer_runs(&mut longer_run, report, suspects, &mut is_unsettled, may_rest) {
+            Waited::AtRest(later) => {
+                *run = longer_run;
+                return Some(*later);
+            }
+            Waited::Unconfirmed(findings) => unconfirmed.extend(findings),
+        }
+        may_rest = false;
+    }
+    for (mut finding, remedy) in unconfirmed.into_iter().filter(|(finding, _)| finding.status != Status::TooShort) {
         if finding.status == Status::Undecided {
             finding.evidence = std::mem::take(&mut finding.reason);
         }
         report.overrule(finding.check, finding.because(Status::TooShort, remedy));
     }
-    lasting_faults::withdraw_hindered_violations(plan, job, report);
+    lasting_faults::withdraw_hindered_violations(job, report, run);
+    None
+}
+
+/// The result of longer runs.
+enum Waited {
+    AtRest(Box<Report>),
+    /// The suspects that they do not confirm, each with the way to decide it.
+    Unconfirmed(Vec<(Finding, String)>),
+}
+
+impl Waited {
+    fn unconfirmed(self) -> Vec<(Finding, String)> {
+        match self {
+            Waited::AtRest(_) => unreachable!("only a run that may come to rest does so"),
+            Waited::Unconfirmed(findings) => findings,
+        }
+    }
 }
 
 /// A node may work on a leftover for many timeouts, with nothing to show but its records. So it needs more patience than the others.
@@ -81,8 +124,8 @@ fn is_unsettled(later: &Finding, _: &Outcome) -> bool {
     !matches!(later.status, Status::Held | Status::NothingSeen)
 }
 
-/// The checks that are violated or undecided, but might hold if the run went on.
-fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
+/// The checks that do not hold, but might if the run went on.
+fn open_checks(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     let outcome = &report.outcome;
     if outcome.cut_short.is_some() {
         return Vec::new();
@@ -91,7 +134,7 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
         |check: &str| is_of_safety(outcome, check) || check == ANSWERED.name && answered::has_timeout_expired(job, outcome);
     // The checks of programs judge only reads that came late enough.
     let findings = report.checks.iter().filter(|check| check.verdict != Verdict::Ok).map(|check| finding_of(check, outcome));
-    let open = findings.filter(|finding| matches!(finding.status, Status::Violated | Status::Undecided));
+    let open = findings.filter(|finding| finding.is_refuted() || finding.status == Status::Undecided);
     open.filter(|finding| !plan.protocol.is_opaque && !is_final(finding.check)).collect()
 }
 
@@ -105,29 +148,66 @@ pub(super) fn is_final_violation(report: &Report, check: &'static str) -> bool {
     is_of_safety(&report.outcome, check) && report.finding(check).is_some_and(|finding| finding.is_refuted())
 }
 
-/// Returns the suspects that longer runs do not confirm, each with the way to decide it. `is_flawed` judges a check in such a run.
+/// Whether a longer run has a violation that no later event undoes, and that the run before it lacks.
+pub(super) fn has_new_final_violation(earlier: &Report, later: &Report) -> bool {
+    later.checks.iter().any(|check| is_final_violation(later, check.name) && !is_final_violation(earlier, check.name))
+}
+
+/// Whether a longer run has decided all the checks that were `awaited`, or has failed for good.
+fn is_at_rest(awaited: &[Finding], earlier: &Report, later: &Report) -> bool {
+    let is_decided = |finding: &Finding| {
+        later.finding(finding.check).is_some_and(|now| match finding.status {
+            Status::TooShort => now.status != Status::TooShort,
+            _ => !is_unsettled(&now, &later.outcome),
+        })
+    };
+    awaited.iter().all(is_decided) || has_new_final_violation(earlier, later)
+}
+
+/// Lets `run` go on while a suspect of `report` is refuted. `is_flawed` judges a check in a longer run.
 fn try_longer_runs(
-    plan: &Plan,
-    job: &Job<'_>,
-    outcome: &Outcome,
+    run: &mut Continuation<'_>,
+    report: &Report,
     mut suspects: Vec<Finding>,
     is_flawed: &mut dyn FnMut(&Finding, &Outcome) -> bool,
-) -> Vec<(Finding, String)> {
-    if suspects.is_empty() {
-        return Vec::new();
-    }
-    let (duration, mut quiet, mut unconfirmed) = (job.setup.duration, job.setup.duration, Vec::new());
-    let budget_min = if plan.protocol.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
-    let work_budget = work(outcome).saturating_mul(WORK_FACTOR_MAX).max(budget_min);
+    may_rest: bool,
+) -> Waited {
+    let (plan, outcome, job) = (run.plan, &report.outcome, &run.job());
+    let (duration, round, proviso) = (job.setup.duration, job.setup.round, disk_proviso(job));
+    let work_budget = work_budget(plan, outcome);
     let timer = longest_timer(plan, job, outcome);
     let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never())
         || outcome.faults().obstacle_among(&[Impairment::Degraded]).is_some();
     let is_patient = suspects.iter().all(is_leftover);
     let timers_awaited = if timer > duration || loses_messages || is_patient { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED };
     let mut previous = (Progress::of(outcome, is_patient), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
+    let awaited = Vec::from_iter(suspects.iter().filter(|finding| finding.is_refuted()).cloned());
+    let start = run.end().max(Time(duration));
+    // A class must start again for each period.
+    let has_short_periods = may_rest && !plan.protocol.has_outside_code;
+    let mut divisor = if has_short_periods { FIRST_QUIET_DIVISOR } else { 1 };
+    let (mut quiet, mut unconfirmed) = (duration, Vec::new());
+    let mut awaits_work = may_rest && !outcome.open_work.is_empty();
+    run.lift_disk_capacity();
     while suspects.iter().any(Finding::is_refuted) {
-        let Some(longer) = run_longer(plan, job, quiet) else { break };
-        let settings = settings_for_longer_run(plan, outcome, quiet) + disk_proviso(job);
+        let until = Time(start.0.saturating_add(quiet / divisor));
+        let limits = awaits_work.then_some(RestLimits { patience: Nanos::MAX, event_count_max: u64::MAX });
+        let Some(longer) = run.extend(until, limits) else { break };
+        if may_rest && is_at_rest(&awaited, report, &longer) {
+            return Waited::AtRest(Box::new(longer));
+        }
+        if longer.outcome.cut_short.is_some() {
+            break;
+        }
+        if awaits_work && longer.outcome.open_work.is_empty() {
+            awaits_work = false;
+            continue;
+        }
+        if divisor > 1 {
+            divisor /= GROWTH;
+            continue;
+        }
+        let settings = settings_for_longer_run(plan, outcome, until.since(Time(duration))) + proviso;
         let with_settings = |finding: &Finding, remedy: String| {
             let mut finding = finding.clone();
             finding.needs_quiet_clients = has_busy_clients(plan);
@@ -137,17 +217,12 @@ fn try_longer_runs(
         let is_cured = |finding: &mut Finding| later(finding).is_some_and(|later| !is_flawed(&later, &longer.outcome));
         let cured = suspects.extract_if(.., is_cured);
         unconfirmed.extend(cured.map(|finding| with_settings(&finding, format!("{} holds with {settings}", finding.check))));
-        // The option `settle` gives programs their time.
-        if plan.protocol.is_opaque {
-            break;
-        }
-
         let current = (
             Progress::of(&longer.outcome, is_patient),
             suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect(),
         );
         let has_backlog = current.0 != previous.0 || longest_wait(&longer.outcome) > quiet / (2 * GROWTH);
-        let has_waited = quiet >= job.setup.round.saturating_mul(QUIET_ROUNDS_MIN);
+        let has_waited = quiet >= round.saturating_mul(QUIET_ROUNDS_MIN);
         // On an ordered link, one late message holds back all that follow.
         let has_backlog = has_backlog || longer.outcome.ledger.delays().quantile(1.0) > Some(quiet / 2);
         let has_awaited_timer = quiet >= timer.saturating_mul(timers_awaited);
@@ -172,7 +247,13 @@ fn try_longer_runs(
         }
         (previous, quiet) = (current, quiet.saturating_mul(GROWTH));
     }
-    unconfirmed
+    Waited::Unconfirmed(unconfirmed)
+}
+
+/// The [`work`] that one quiet period may take.
+pub(super) fn work_budget(plan: &Plan, outcome: &Outcome) -> u64 {
+    let budget_min = if plan.protocol.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
+    work(outcome).saturating_mul(WORK_FACTOR_MAX).max(budget_min)
 }
 
 /// The longest of the timers that are armed at the end, and of the durations that the scenario gives to the protocol's options. A
@@ -188,32 +269,12 @@ pub fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Nanos {
     durations.chain(outcome.last_timer.map(|due| due.since(outcome.ended))).max().unwrap_or(0)
 }
 
-/// Repeats the run with a quiet period at its end, in which no disk fills. Returns `None` if that run cannot be completed.
-fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos) -> Option<Report> {
-    let setup = setup_with_quiet_period(job, Time(job.setup.duration), quiet)?;
-    let report =
-        run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
-    report.outcome.cut_short.is_none().then_some(report)
-}
-
-/// The job's setup, with clients that stop at `end`, and a quiet period after that. `None` if time would overflow.
-fn setup_with_quiet_period(job: &Job<'_>, end: Time, quiet: Nanos) -> Option<Setup> {
-    let duration = end.0.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
-    let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
-    setup.settings.withholds_freed_records |= job.setup.verify;
-    // Nobody reads these samples, and a quiet period of hours would have millions of them.
-    setup.settings.monitoring = None;
-    // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
-    setup.settings.unlimited_disks_from = Some(end);
-    for population in &mut setup.populations {
-        population.until = population.until.min(end);
-    }
-    Some(setup)
+fn has_disk_capacity(job: &Job<'_>) -> bool {
+    job.setup.disks.iter().any(|disks| disks.capacity_bytes.is_some())
 }
 
 fn disk_proviso(job: &Job<'_>) -> &'static str {
-    let has_capacity = job.setup.disks.iter().any(|disks| disks.capacity_bytes.is_some());
-    if has_capacity { ", if disks.capacity suffices" } else { "" }
+    if has_disk_capacity(job) { ", if disks.capacity suffices" } else { "" }
 }
 
 /// Lists the settings that add a quiet period to the scenario and leave the rest of the run as it was, as `--set` takes them.
@@ -266,11 +327,6 @@ impl Progress {
 }
 
 /// The longest time that anything queued at a host, a link or a disk.
-fn longest_wait(outcome: &Outcome) -> Nanos {
+pub(super) fn longest_wait(outcome: &Outcome) -> Nanos {
     outcome.host_waits.longest.max(outcome.link_waits.longest).max(outcome.disk_waits.longest)
-}
-
-/// A measure of the time and memory that a run took. Messages count too, because an overloaded run queues most of them.
-fn work(outcome: &Outcome) -> u64 {
-    outcome.events + outcome.ledger.between_replicas().sent
 }

@@ -4,6 +4,7 @@ use super::{RunFailure, RunReport, trace_adjusted_seed};
 use quorate_engine::Time;
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::plan::Plan;
 
 /// Like [`super::trace_seed`], with the states of the nodes. Programs have none.
@@ -16,7 +17,7 @@ pub fn trace_with_states(
     selection: TraceSelection,
     detail: StateDetail,
 ) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    trace_adjusted_seed(plan, seed, selection, |settings| {
+    trace_adjusted_seed(plan, seed, selection, Horizon::Rest, |settings| {
         if !plan.protocol.is_opaque {
             settings.traced_states = Some(detail);
         }

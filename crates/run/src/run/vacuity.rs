@@ -85,7 +85,7 @@ impl RunReport<'_> {
         if is_bounded(&["updates.lost"]) && !self.has_acknowledged_update() {
             return Some("no update was acknowledged, so none could be lost".to_string());
         }
-        if is_bounded(&["updates.lost"]) && has_unreported_updates(self.plan, &self.outcome) {
+        if is_bounded(&["updates.lost"]) && has_unreported_updates(self.plan, self.whole()) {
             return Some(
                 "updates succeeded, but the protocol does not report which it accepted, so no loss would show".to_string(),
             );
@@ -105,8 +105,8 @@ impl RunReport<'_> {
     }
 
     fn has_acknowledged_update(&self) -> bool {
-        let mut writes = operations(self.plan, &self.outcome, Access::Write);
-        self.outcome.convergence.updates.iter().any(|update| update.acknowledged)
+        let mut writes = operations(self.plan, self.whole(), Access::Write);
+        self.whole().convergence.updates.iter().any(|update| update.acknowledged)
             || writes.any(|write| write.status == OperationStatus::Ok)
     }
 

@@ -22,11 +22,11 @@ declare! { HEADLINES, HEADLINE_TRAITS:
     [Cost] number(COST_SYNCS, "Forced writes (fsync) per successful update; per read if there are only reads"),
     [PerSecond] number(IDLE_MESSAGES, "Messages that a node sends per second when there is nothing to do, such as heartbeats"),
     [PerSecond] bytes(IDLE_BYTES, "Size of the messages of idle.messages, per node and second"),
-    [] seconds(PROPAGATION_P50, "Median time from the request of an update until all live replicas have it"),
-    [] seconds(PROPAGATION_MAX, "Longest time from the request of an update until all live replicas have it"),
-    [] seconds(FAILOVER_TIME, "Longest time after the first fault in which updates went unserved"),
-    [] seconds(FAILOVER_LEADER, "Longest time after the first fault from the loss of a leader until there was one again"),
-    [] seconds(CATCHUP_TIME, "Longest time from a repair until the connected replicas had the updates acknowledged before it"),
+    [UntilRest] seconds(PROPAGATION_P50, "Median time from the request of an update until all live replicas have it"),
+    [UntilRest] seconds(PROPAGATION_MAX, "Longest time from the request of an update until all live replicas have it"),
+    [UntilRest] seconds(FAILOVER_TIME, "Longest time after the first fault in which updates went unserved"),
+    [UntilRest] seconds(FAILOVER_LEADER, "Longest time after the first fault from the loss of a leader until there was one again"),
+    [UntilRest] seconds(CATCHUP_TIME, "Longest time from a repair until the connected replicas had the updates acknowledged before it"),
 }
 
 /// The headline measures of a protocol. One of its own metrics wins over a measure of the same name.

@@ -19,6 +19,7 @@ impl Trait {
             Trait::OneAccess => &["reads.", "writes."],
             Trait::Minor => &["links.", "hosts.", "disk."],
             Trait::MinorIfMissing => &["availability."],
+            Trait::UntilRest => &[],
             Trait::Traffic | Trait::Tail | Trait::HigherIsBetter | Trait::Neutral | Trait::Censored | Trait::InEveryRun => &[],
         };
         prefixes.iter().any(|prefix| metric.starts_with(prefix))
@@ -33,6 +34,12 @@ impl Trait {
 /// Whether a metric times only the operations that were completed.
 pub fn is_named_latency(metric: &str) -> bool {
     metric.contains("latency") || ["op.delays", "mutex.wait", "lock.acquire_time", "work.time"].contains(&metric)
+}
+
+/// Whether a protocol's metric counts updates or operations that came to nothing, as `replication.lost_writes` does.
+pub(super) fn is_named_loss(metric: &str) -> bool {
+    let quantity = metric.rsplit('.').next().unwrap_or(metric);
+    ["lost", "missing", "unserved", "gone"].iter().any(|word| quantity.split('_').next() == Some(word))
 }
 
 /// Whether a protocol's metric follows the measurement window, as `service.window_wait` does.

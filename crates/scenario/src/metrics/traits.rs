@@ -24,6 +24,8 @@ pub enum Trait {
     Convergence,
     /// It describes the end of the run, and so is premature while the replicas still converge.
     AtEnd,
+    /// It has the horizon [`Rest`](super::Horizon::Rest).
+    UntilRest,
     /// It covers only the measurement window.
     InWindow,
     /// A statistic of the latencies of all operations.
@@ -46,7 +48,7 @@ const FUNCTIONS: [Declared; 3] = [
 
 /// Those of [`super::EXTREME_LATENCIES`].
 const EXTREME_LATENCY_TRAITS: &[Declared] = &[
-    ("op.latency_min", &[Trait::OperationLatency]),
+    ("op.latency_min", &[Trait::OperationLatency, Trait::UntilRest]),
     ("window.latency_min", &[Trait::InWindow]),
     ("window.latency_max", &[Trait::InWindow, Trait::Tail]),
 ];

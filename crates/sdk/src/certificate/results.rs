@@ -9,6 +9,7 @@ use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::corrections::Change;
 use quorate_run::run::{RunFailure, trace_adjusted_seed};
 use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::plan::Plan;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -45,7 +46,7 @@ pub(crate) struct Difference {
 }
 
 impl Results {
-    /// Runs a seed and records all its events. Fails rather than leave one out.
+    /// Runs a seed and records all events that its digest covers. Fails rather than leave one out.
     pub(crate) fn of_run(
         plan: &Plan,
         seed: u64,
@@ -60,7 +61,7 @@ impl Results {
             )));
         }
         let selection = TraceSelection { events_max: u32::MAX as usize, ..TraceSelection::default() };
-        let (report, trace) = trace_adjusted_seed(plan, seed, selection, adjust).map_err(run_error)?;
+        let (report, trace) = trace_adjusted_seed(plan, seed, selection, Horizon::Duration, adjust).map_err(run_error)?;
         if let Some(last) = trace.events.last().filter(|_| trace.omitted_events > 0) {
             return Err(incomplete(format!("the trace is full at {} (256 MiB of messages); shorten the run", last.at)));
         }

@@ -1,6 +1,6 @@
 //! Draws the figures that a scenario names, for the commands that write or verify a result folder.
 
-use super::plot::{self, Figure, draw_figure};
+use super::plot::{self, Figure, JoinedRuns, draw_figure};
 use crate::files::figure_folder::{FigureFolder, file_names};
 use crate::flags::{PlotFlags, TableFormat};
 use crate::loading::figures::{NamedFigure, named_figures};
@@ -14,6 +14,7 @@ use crate::terminal::{CliError, PathText, SourceTexts, Status, print, print_to_s
 use quorate_lab_core::sweep::Sweep;
 use quorate_scenario::suggest::did_you_mean;
 use std::path::Path;
+use std::sync::Arc;
 
 /// Reads the figures before anything runs. Fails if one is invalid, or would replace a file of the user in the folder `out`.
 /// Makes the request measure what they show.
@@ -78,11 +79,16 @@ pub(super) fn stored_figures(loader: &Loader, input: &Path) -> Result<Option<Vec
 }
 
 /// Returns the files of a figure, each with its name.
-pub(super) fn draw(loader: &Loader, figure: NamedFigure, threads: Option<u16>) -> Result<[(String, String); 2], CliError> {
+pub(super) fn draw(
+    loader: &Loader,
+    figure: NamedFigure,
+    threads: Option<u16>,
+    joined: Option<&JoinedRuns>,
+) -> Result<[(String, String); 2], CliError> {
     // A figure may repeat runs, which `merge` otherwise does not.
     let permission = if loader.permission == Permission::Unneeded { Permission::Missing } else { loader.permission };
     let loader = Loader { permission, runs_seeds: true, ..loader.clone() };
-    let Figure { svg, csv } = draw_figure(&loader, &PlotFlags { threads, ..figure.flags })?;
+    let Figure { svg, csv } = draw_figure(&loader, &PlotFlags { threads, ..figure.flags }, joined)?;
     let [svg_name, csv_name] = file_names(&figure.name);
     Ok([(svg_name, svg), (csv_name, csv)])
 }
@@ -95,20 +101,22 @@ pub(super) struct Destination<'a> {
     /// Whether the command has only stored or merged a sweep. `run` may have chosen one point of many, which not every figure
     /// suits, and may have replaced another result.
     pub(super) is_sweep: bool,
+    /// For each figure, what the runs of the sweep have read for it. May be empty.
+    pub(super) joined: &'a [Option<Arc<JoinedRuns>>],
 }
 
 /// Draws the figures into the folder, and says so. Returns the worse of `status` and its own.
 pub(super) fn store_figures(
     loader: &Loader,
     figures: Vec<NamedFigure>,
-    Destination { folder, threads, format, is_sweep }: Destination<'_>,
+    Destination { folder, threads, format, is_sweep, joined }: Destination<'_>,
     status: Status,
 ) -> Result<Status, CliError> {
     let folder = FigureFolder::of(folder);
     let (mut files, mut kept, mut paths, mut status) = (Vec::new(), Vec::new(), Vec::new(), status);
-    for figure in figures {
+    for (index, figure) in figures.into_iter().enumerate() {
         let name = figure.name.clone();
-        match draw(loader, figure, threads) {
+        match draw(loader, figure, threads, joined.get(index).and_then(Option::as_deref)) {
             Ok(drawn) => {
                 paths.push(shell_quoted(&folder.path.join(&drawn[0].0).to_text()));
                 files.extend(drawn);

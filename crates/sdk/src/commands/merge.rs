@@ -9,6 +9,7 @@ use crate::terminal::{CliError, Status};
 pub(crate) fn print_summary(loader: &Loader, flags: &MergeFlags) -> Result<Status, CliError> {
     let status = merge_and_print(loader, flags.summary.format, &flags.summary.columns, &flags.folder, None)?;
     let Some(figures) = stored_figures(loader, &flags.folder)? else { return Ok(status) };
-    let destination = Destination { folder: &flags.folder, threads: None, format: flags.summary.format, is_sweep: true };
+    let destination =
+        Destination { folder: &flags.folder, threads: None, format: flags.summary.format, is_sweep: true, joined: &[] };
     store_figures(loader, figures, destination, status)
 }

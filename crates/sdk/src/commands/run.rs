@@ -31,7 +31,7 @@ pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliE
     // If a sweep shares the folder with a single point, the figures are those of the sweep.
     match flags.out.as_deref().filter(|out| !is_one_point || !out.join(MANIFEST_FILE).exists()).zip(figures) {
         Some((folder, figures)) => {
-            let destination = Destination { folder, threads: flags.threads, format: flags.format, is_sweep: false };
+            let destination = Destination { folder, threads: flags.threads, format: flags.format, is_sweep: false, joined: &[] };
             store_figures(loader, figures, destination, status)
         }
         None => Ok(status),

@@ -1,6 +1,7 @@
 //! `quorate sweep`: runs the missing parts of a sweep. Intact parts are kept, so the same command resumes an interrupted one.
 
 use super::figures::{Destination, check_figures, plan_figures, store_figures};
+use super::plot::JoinedRuns;
 use crate::flags::SweepFlags;
 use crate::loading::Loader;
 use crate::resources::parallel::{progress_bar, thread_pool};
@@ -50,6 +51,8 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     if let Some(earlier) = earlier {
         sweep = earlier.resume(sweep, !parts_to_run.is_empty(), &pool)?;
     }
+    let drawn_here = figures.iter().filter(|_| flags.shard.is_none());
+    let joined = Vec::from_iter(drawn_here.map(|figure| JoinedRuns::join(&figure.flags, &mut sweep)));
     // Of several shards, only the first spends runs on this.
     if parts_to_run.first() == Some(&0) {
         warn_unless_repeating(sweep.plans());
@@ -66,7 +69,8 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let Some(Shard { number, of }) = flags.shard else {
         let fresh = has_same_hash.then(|| Fresh::new(sweep, &request.texts.bytes));
         let status = summary::merge_and_print(loader, flags.summary.format, &request.columns, &out, fresh)?;
-        let destination = Destination { folder: &out, threads: flags.threads, format: flags.summary.format, is_sweep: true };
+        let destination =
+            Destination { folder: &out, threads: flags.threads, format: flags.summary.format, is_sweep: true, joined: &joined };
         return store_figures(loader, figures, destination, status);
     };
     let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());

@@ -24,6 +24,7 @@ use crate::terminal::{CliError, Status, labelled_command, print, print_json, pri
 use quorate_lab_core::guide::Guide;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{
     Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
 };
@@ -305,7 +306,10 @@ fn run_seed<'p>(
         (None, true) => detail.max(ReportDetail::Evidence),
         (None, false) => detail,
     };
-    let run = || run_seed_with_detail(plan, seed, verify, detail).map_err(|failure| scenario.run_error(seed, &failure));
+    let run = || {
+        run_seed_with_detail(plan, seed, verify, detail, &WantedMetrics::All)
+            .map_err(|failure| scenario.run_error(seed, &failure))
+    };
     let report = run()?;
     if flags.twice && !has_hung(&report) {
         let second_report = run()?;

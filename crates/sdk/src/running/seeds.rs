@@ -120,7 +120,7 @@ pub(crate) fn extract_from_seeds<T: Send>(
 }
 
 /// Like [`extract_from_seeds`], but passes the extracts to `consume` in the order of their seeds, and keeps none. With `makes_rows`,
-/// `extract` also gets the row of each run.
+/// `extract` also gets the row of each run. Otherwise the reports have only the metrics of the verdicts.
 pub(crate) fn stream_seeds<T: Send>(
     plan: &Plan,
     SeedRange { first: first_seed, count: seeds }: SeedRange,
@@ -136,11 +136,12 @@ pub(crate) fn stream_seeds<T: Send>(
             u64::MAX
         )));
     }
+    let wanted = if makes_rows { WantedMetrics::All } else { WantedMetrics::for_verdicts(plan) };
     let run = |index| {
         let seed = first_seed + index;
         let probe = PhaseProbe::new(plan, index, if makes_rows { seeds } else { 1 });
         let plan = probe.plan_for(seed);
-        let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &wanted);
         report.map(|report| extract(&report, makes_rows.then(|| probe.row(&report)))).map_err(|failure| run_error(seed, &failure))
     };
     stream_jobs(threads, seeds, "seeds", run, |extract| consume(extract).map(ControlFlow::Continue))

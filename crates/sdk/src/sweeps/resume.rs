@@ -105,7 +105,8 @@ impl<'f> Earlier<'f> {
         // The samples may happen to have the same values under both definitions.
         let is_outdated = |metric: &str| {
             let (version, plan) = (Some(self.manifest.quorate.as_str()), &sweep.plans()[0]);
-            first_part.is_some() && !Correction::behind(&[Change::Metric(metric)], version, plan, plan.seed).is_empty()
+            let corrections = Correction::behind(&[Change::Metric(metric)], version, plan, plan.seed);
+            first_part.is_some() && corrections.iter().any(|correction| correction.redefines_values())
         };
         let columns = self.manifest.columns.iter().enumerate();
         changed.extend(columns.filter(|(_, column)| is_outdated(&column.name)).map(|(index, _)| index));

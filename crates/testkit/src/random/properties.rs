@@ -80,7 +80,7 @@ impl Trial<'_> {
         if let Some(failure) = result.as_ref().err().filter(|failure| failure.is_panic) {
             self.fail(NO_PANIC, &without_numbers(&failure.message), failure.to_string(), text);
         }
-        if let Some(panic) = result.as_ref().ok().and_then(|report| report.outcome.panic()) {
+        if let Some(panic) = result.as_ref().ok().and_then(|report| report.whole().panic()) {
             self.fail(NO_PANIC, &without_numbers(&panic.message), panic.to_string(), text);
             return None;
         }

@@ -78,7 +78,7 @@ pub(crate) struct Links {
     inbound: Option<Box<InboundQueues>>,
     loses_packets: bool,
     /// See [`setup::Settings::lossless_links_from`].
-    lossless_from: Time,
+    pub(crate) lossless_from: Time,
     burst_states: BurstStates,
     degradations: Degradations,
     pub(crate) order: LinkOrder,

@@ -79,7 +79,9 @@ impl ErasedJob {
     }
 
     pub fn simulate<A: Actor>(self) -> Result<Run<A>, RunError> {
-        let (outcome, state) = self.simulate_erased()?;
+        let mut simulation = self.start();
+        simulation.run()?;
+        let (outcome, state) = simulation.finish();
         Ok(Run::join(outcome, state.restore()))
     }
 
@@ -90,13 +92,12 @@ impl ErasedJob {
 
     #[inline(never)]
     pub(crate) fn start_stepper(self) -> Box<dyn Stepper> {
-        Box::new(Simulation::<ErasedActor, Ledger>::start(self.run, &self.protocol, self.workload, None))
+        Box::new(self.start().0)
     }
 
     #[inline(never)]
-    pub fn simulate_erased(self) -> Result<(Outcome, ErasedState), RunError> {
-        let (outcome, state) = Simulation::start(self.run, &self.protocol, self.workload, None).complete()?.split();
-        Ok((outcome, ErasedState(state)))
+    pub fn start(self) -> ErasedSimulation {
+        ErasedSimulation(Simulation::start(self.run, &self.protocol, self.workload, None))
     }
 
     #[inline(never)]
@@ -115,5 +116,36 @@ impl ErasedJob {
     #[inline(never)]
     pub fn replay(self) -> Result<(Recording, Option<String>), RunError> {
         replay::replay_run::<ErasedActor>(self.run, &self.protocol, self.workload)
+    }
+}
+
+/// A [`Simulation`] on the shared engine, with the same methods. They are not inlined, so they compile only once.
+pub struct ErasedSimulation(Simulation<ErasedActor, Ledger>);
+
+impl ErasedSimulation {
+    #[inline(never)]
+    pub fn run(&mut self) -> Result<(), RunError> {
+        self.0.run()
+    }
+
+    #[inline(never)]
+    pub fn follow(&mut self, setup: &Setup) {
+        self.0.follow(setup);
+    }
+
+    #[inline(never)]
+    pub fn should_pause(&mut self) -> bool {
+        self.0.should_pause()
+    }
+
+    #[inline(never)]
+    pub fn fork(&self) -> ErasedSimulation {
+        ErasedSimulation(self.0.fork())
+    }
+
+    #[inline(never)]
+    pub fn finish(self) -> (Outcome, ErasedState) {
+        let (outcome, state) = self.0.finish().split();
+        (outcome, ErasedState(state))
     }
 }

@@ -65,6 +65,11 @@ impl Headlines {
         self.ending.at
     }
 
+    /// The last activity, with which the rest begins.
+    pub fn rest_since(&self) -> Time {
+        self.meter.rest.since()
+    }
+
     /// Takes the idle traffic from the same run with a quiet period at its end, which shows better which kinds are periodic.
     pub fn adopt_rest_of(&mut self, longer: Box<Headlines>) {
         assert!(longer.end() >= self.end(), "the continuation ends at {}, before the run at {}", longer.end(), self.end());
@@ -124,7 +129,7 @@ pub(crate) struct HeadlineMeter {
     debts: Debts,
     has_lagging_replica: bool,
     observed: ObservedStates,
-    has_observed_lag: bool,
+    pub(crate) has_observed_lag: bool,
     /// Indexed by operation.
     notes: Vec<OperationNote>,
     tally: OperationTally,

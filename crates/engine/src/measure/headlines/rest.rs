@@ -66,6 +66,12 @@ impl Rest {
         }
     }
 
+    /// Moves the end, and with it the second half. The rounds that have already happened do not count for the new half.
+    pub(crate) fn extend(&mut self, end: Time) {
+        self.planned_end = end;
+        self.rounds = None;
+    }
+
     #[inline(always)]
     pub(super) fn since(&self) -> Time {
         self.since

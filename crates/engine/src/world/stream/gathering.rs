@@ -65,7 +65,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn finish_gathering(&mut self, end: Time) -> Vec<EventValues> {
         let Some(gatherer) = &mut self.gatherer else { return Vec::new() };
         let operations = (&self.operations.outcomes[..], &self.operations.accesses[..]);
-        gatherer.add_open_operations(Time(self.run.duration), self.leaders.leader(), operations, &mut self.convergence);
+        gatherer.add_open_operations(self.timeline.end(), self.leaders.leader(), operations, &mut self.convergence);
         gatherer.answer_with_sent_bytes(&mut self.nodes.iter().map(|node| O::node_totals(&node.observer_state).bytes));
         gatherer.finish(&mut self.convergence, &self.operations.outcomes, end)
     }

@@ -160,7 +160,7 @@ impl<L: Library> Adapter<L> {
     }
 }
 
-/// Only the exhaustive search copies and compares nodes that have started, and the declaration rules that out.
+/// `UNEXPLORABLE` keeps every driver from copying and comparing nodes that have started.
 impl<L: Library> Clone for Adapter<L> {
     fn clone(&self) -> Self {
         assert!(self.node.is_none(), "{NOT_COPYABLE}");

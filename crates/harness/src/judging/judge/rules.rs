@@ -3,7 +3,7 @@
 //! 1. A check that saw no case is not judged.
 //! 2. A check of liveness is not judged if a fault that prevents progress lasts to the end.
 //!
-//! Two more rules need further runs, so `quorate-run` applies them: a violation that a longer run cures is undecided, and a fault
+//! Two more rules need further events, so `quorate-run` applies them: a run goes on while a check of liveness is open, and a fault
 //! excuses only the violations that it causes.
 
 use super::{

@@ -15,6 +15,7 @@ use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration, seconds};
 use quorate_run::measure::RunRow;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
 use quorate_scenario::plan::Plan;
 
@@ -81,7 +82,7 @@ impl Traffic {
 
 /// Runs the cost experiment for one seed. The result has no metrics if the change did not succeed within [`WINDOW_MS`].
 pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<RunRow, RunFailure> {
-    let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
+    let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All)?;
     let metrics = measure(plan, seed, mechanism, &report.outcome)?;
     Ok(RunRow { metrics: metrics.into_iter().map(|(name, value)| (name, Some(value))).collect(), ..report.row() })
 }

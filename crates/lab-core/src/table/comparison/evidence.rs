@@ -19,7 +19,7 @@ pub(super) fn is_evidence(report: &RunReport<'_>, probe: Probe) -> bool {
     let fault_start = scaled(report.plan, FAULT_MS.start);
     // The operations that begin before or after the start of the fault: how many there are, and how many succeed.
     let count = |access: Access, is_before_fault: bool| {
-        let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {
+        let operations = report.plan.workload.iter().zip(&report.whole().operations).filter(|(planned, _)| {
             let is_from_client = !matches!(planned.ask, ClientOperation::Administer(_));
             is_from_client && planned.ask.access() == access && (planned.at.0 < fault_start) == is_before_fault
         });

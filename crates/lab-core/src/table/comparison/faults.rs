@@ -15,6 +15,7 @@ use quorate_harness::job::ClientOperation;
 use quorate_harness::registry::Protocol;
 use quorate_run::measure::RunRow;
 use quorate_run::run::sides::{Reachability, Sides};
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::plan::Plan;
@@ -65,7 +66,7 @@ pub(super) fn run(
     cluster: &Cluster,
     guarantees: &[Guarantee],
 ) -> Result<RunRow, RunFailure> {
-    let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::History)?;
+    let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::History, &WantedMetrics::All)?;
     let mut metrics = Vec::new();
     for access in [Access::Read, Access::Write] {
         let mut add_availability = |clients: ClientGroup, includes_home: &dyn Fn(u32) -> bool| {
@@ -73,7 +74,7 @@ pub(super) fn run(
             metrics.push((QuantityKind::Availability(clients, access).name(), level.map(|index| index as f64)));
         };
         if probe == Probe::Crash {
-            let sides = Sides::of(plan.nodes, &report.outcome).periods.into_iter().flat_map(|period| period.sides);
+            let sides = Sides::of(plan.nodes, report.whole()).periods.into_iter().flat_map(|period| period.sides);
             let down = sides.filter(|side| side.reachability == Reachability::Down);
             let crashed: Vec<u32> = down.flat_map(|side| side.nodes.iter().map(|node| node.0).collect::<Vec<_>>()).collect();
             // If there was no leader to crash, select no clients: the run says nothing about availability.
@@ -107,7 +108,7 @@ pub(super) fn run(
 /// replica. Returns an index into [`AVAILABILITY_LEVELS`], or `None` if those clients began no operation in that period.
 fn availability_level(report: &RunReport<'_>, access: Access, includes_home: &dyn Fn(u32) -> bool) -> Option<usize> {
     let observed = scaled(report.plan, OBSERVED_MS.start)..scaled(report.plan, OBSERVED_MS.end);
-    let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {
+    let operations = report.plan.workload.iter().zip(&report.whole().operations).filter(|(planned, _)| {
         let is_from_client = !matches!(planned.ask, ClientOperation::Administer(_));
         is_from_client && planned.ask.access() == access && includes_home(planned.to.0) && observed.contains(&planned.at.0)
     });

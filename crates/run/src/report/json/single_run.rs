@@ -34,7 +34,7 @@ impl RunReport<'_> {
         }
         let plan = self.plan;
         let outcome = &self.outcome;
-        let sides = Sides::of(plan.nodes, outcome);
+        let sides = Sides::of(plan.nodes, self.whole());
         let changes = plan.network.changes.iter().filter(|change| change.at < outcome.ended);
         let changes = changes.map(|change| json!({ "at": change.at.seconds(), "what": change.to_string() }));
         let mut report = json!({
@@ -53,8 +53,8 @@ impl RunReport<'_> {
             "metrics": metrics_json(plan, &self.metrics, &self.slices),
             "ledger": ledger_json(outcome),
             "diagnoses": self.diagnoses().iter().map(Diagnosis::to_json).collect::<Vec<_>>(),
-            "convergence": convergence_json(&outcome.convergence, plan.round_length(self.seed)),
-            "operations": operations_json(plan, outcome),
+            "convergence": convergence_json(&self.whole().convergence, plan.round_length(self.seed)),
+            "operations": operations_json(plan, self.whole()),
             "availability": sides.periods.iter().map(period_json).collect::<Vec<_>>(),
             "availability_by_side": { "majority": requests_json(&sides.majority), "minority": requests_json(&sides.minority) },
             "faults": outcome.strikes.iter().map(|fault| fault_json(fault, outcome.ended)).collect::<Vec<_>>(),
@@ -65,7 +65,7 @@ impl RunReport<'_> {
             "changes": changes.collect::<Vec<_>>(),
             "evidence": self.evidence,
             "ended": { "at": self.ending().at.seconds(), "because": self.ending().cause(), "events": outcome.events },
-            "verified": { "digests": outcome.verified, "wrong": outcome.mismatches.len() },
+            "verified": { "digests": self.whole().verified, "wrong": self.whole().mismatches.len() },
         });
         if !plan.drawn_values.is_empty() {
             let to_json = |drawn: &DrawnValue| json!({ "key": drawn.key, "value": drawn.value, "instead_of": drawn.instead_of });
@@ -76,7 +76,7 @@ impl RunReport<'_> {
         }
         NotApplied::add_to_json(&plan.not_applied(), &mut report);
         self.part_tables().add_to_json(&mut report);
-        if let Some(difference) = &self.outcome.state_difference {
+        if let Some(difference) = &self.whole().state_difference {
             report["state_difference"] = difference.as_str().into();
         }
         report["workload"] = crate::report::workload::workload_json(plan).into();

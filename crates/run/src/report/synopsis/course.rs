@@ -105,7 +105,7 @@ fn describe_episodes(outcome: &Outcome, episodes: &[Episode]) -> Option<String> 
 /// As in "2 updates succeeded, and 1 read got no answer".
 pub(super) fn describe_answers(run: &RunReport<'_>) -> Option<String> {
     let kinds = [(Access::Write, "update"), (Access::Read, "read"), (Access::Administer, "admin command")];
-    let counts = kinds.map(|(access, noun)| (OperationCounts::of(access::operations(run.plan, &run.outcome, access)), noun));
+    let counts = kinds.map(|(access, noun)| (OperationCounts::of(access::operations(run.plan, run.whole(), access)), noun));
     let clause = |select: fn(&OperationCounts) -> u64, verbs: [&str; 2]| {
         let present = || counts.iter().filter(|(counts, _)| select(counts) > 0);
         let subjects = Vec::from_iter(present().map(|(counts, noun)| count_with_noun(select(counts), noun)));

@@ -90,7 +90,7 @@ pub fn violation_places(run: &RunReport<'_>) -> Vec<ViolationPlace> {
     findings.compact_sort_by_key(|finding| (!is_about_safety(finding), finding.check == CONVERGES.name));
     let place = |finding: &Finding| ViolationPlace {
         check: finding.check,
-        at: moment_of(run, finding).unwrap_or(run.outcome.ended),
+        at: moment_of(run, finding).unwrap_or(run.whole().ended),
         node: finding.nodes.first().copied().filter(|_| finding.nodes.len() == 1),
     };
     findings.iter().map(place).collect()
@@ -142,7 +142,7 @@ fn describe_finding(finding: &Finding, predicate: &str, detail: &str) -> String 
 
 /// The time of the last event in the evidence. Evidence without a time is about the final state.
 fn moment_of(run: &RunReport<'_>, finding: &Finding) -> Option<Time> {
-    let outcome = &run.outcome;
+    let outcome = run.whole();
     let monitored = outcome.violations.iter().find(|violation| violation.broken.property == finding.check);
     let completions = finding.operations.iter().filter_map(|id| outcome.operations.get(id.index())?.completed());
     let last_named = finding.times.iter().copied().chain(completions).max();

@@ -19,7 +19,7 @@ const CLAUSES_MAX: usize = 3;
 
 /// The sentence on progress, with the worst clause first, and the one on how the run has ended.
 pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement, Option<String>) {
-    let (outcome, ending) = (&run.outcome, run.ending());
+    let (outcome, ending) = (run.whole(), run.ending());
     if let Some(check) = ending.violated {
         return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), None);
     }

@@ -55,13 +55,17 @@ impl RunReport<'_> {
         text += &self.operations().to_text(style);
         text.extend(monitoring::sections(self.sampled()).iter().map(|section| section.to_text(style)));
         text += &self.verdicts(style);
-        text.extend(self.outcome.state_difference.iter().map(|line| paragraph("  The states differ in ", line)));
+        text.extend(self.whole().state_difference.iter().map(|line| paragraph("  The states differ in ", line)));
         text += &self.metrics().to_text(style);
         text += &evidence_section(style, &self.evidence);
         let outcome = &self.outcome;
         let (ended, reason) = (numbers::format_seconds(self.ending().at.seconds()), self.ending().cause());
         let events = count_with_noun(outcome.events, "event");
-        text += &format!("\nThe run ended at {ended} ({reason}) after {events}.\ndigest {}\n", outcome.digest);
+        let rest = match self.whole().end() {
+            end if end > outcome.end() => format!(", and went on until {} to finish its work", format_nanos(end.0)),
+            _ => String::new(),
+        };
+        text += &format!("\nThe run ended at {ended} ({reason}) after {events}{rest}.\ndigest {}\n", outcome.digest);
         text + &replay_line(replay_command)
     }
 
@@ -83,7 +87,7 @@ impl RunReport<'_> {
             return self.obstacle_of_bound().map_or(causes.clone(), |obstacle| format!("{causes}; {obstacle}"));
         }
         let mut summary = describe_held_counts(&self.expectations, &checks);
-        let convergence = &self.outcome.convergence;
+        let convergence = &self.whole().convergence;
         if let Some(time) = convergence.time.filter(|_| convergence.last_update.is_some()) {
             let bound = if self.plan.protocol.is_opaque { "at most " } else { "" };
             summary = format!("converged {bound}{} after the last update; {summary}", format_nanos(time));
@@ -109,7 +113,7 @@ impl RunReport<'_> {
 
     /// Builds the "Convergence" section: when the replicas agreed and how the last update spread.
     fn convergence(&self) -> Section {
-        let convergence = &self.outcome.convergence;
+        let convergence = &self.whole().convergence;
         let mut section = Section::new("Convergence");
         if !convergence.replicated {
             section.add_text("the protocol has no replicated state to compare");
@@ -126,13 +130,13 @@ impl RunReport<'_> {
             let rounds = convergence.rounds.map(|rounds| count_with_noun(rounds, "round"));
             let rounds = rounds.map_or_else(String::new, |rounds| format!(" ({rounds} of {})", format_duration(round_length)));
             let completeness_note = match (convergence.missing, convergence.gone) {
-                _ if has_unreported_updates(self.plan, &self.outcome) => String::new(),
+                _ if has_unreported_updates(self.plan, self.whole()) => String::new(),
                 (0, 0) => " and held every acknowledged update".to_string(),
                 (0, _) => " and held every acknowledged update that survived".to_string(),
                 (missing, _) => format!(" on a state without {}, which the protocol may lose", count_updates(missing)),
             };
             let (time, since) = (format_nanos(time), format_nanos(since.0));
-            let origin = if has_unreported_updates(self.plan, &self.outcome) { "the start" } else { "the last update" };
+            let origin = if has_unreported_updates(self.plan, self.whole()) { "the start" } else { "the last update" };
             section.add_text(format!(
                 "{time} after {origin}{rounds}: from {since} on, {live_replicas} agreed{completeness_note}{gone}"
             ));
@@ -161,7 +165,7 @@ impl RunReport<'_> {
 
     /// The updates that all replicas owe although no client was told of them, if only those are missing.
     pub(super) fn describe_missing_successors(&self) -> Option<String> {
-        let convergence = &self.outcome.convergence;
+        let convergence = &self.whole().convergence;
         let successors = convergence.updates.iter().filter(|update| is_required(update) && !update.acknowledged);
         let count = successors.filter(|update| update.lost || update.holders < convergence.live).count() as u64;
         (count > 0 && convergence.missing == 0)
@@ -180,7 +184,7 @@ impl RunReport<'_> {
 
     /// Builds the "Operations" section: counts by status, latency, and availability during partitions and crashes.
     fn operations(&self) -> Section {
-        let operations = &self.outcome.operations;
+        let operations = &self.whole().operations;
         let mut section = Section::new("Operations");
         if operations.is_empty() {
             section.add_text("none");
@@ -196,20 +200,20 @@ impl RunReport<'_> {
             let (retries, redirects) = (format_count(retries), count_with_noun(redirects, "redirect"));
             section.add_text(format!("{attempts}, {retries} of them retries; {redirects} followed"));
         }
-        if let Some(latency) = summarise_latencies(&self.outcome) {
+        if let Some(latency) = summarise_latencies(self.whole()) {
             let [mean, p50, p99, max] = [latency.mean, latency.p50, latency.p99, latency.max].map(numbers::format_seconds);
-            let delays = crate::run::message_delays(self.plan, &self.outcome).max();
+            let delays = crate::run::message_delays(self.plan, self.whole()).max();
             let delays =
                 delays.map_or_else(String::new, |most| format!("; at most {}", count_with_noun(most.into(), "message delay")));
             let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
             section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}{delays}{omitted}"));
         }
         self.window_facts().into_iter().for_each(|fact| section.add_fact(fact));
-        let sides = Sides::with_limit(self.plan.nodes, &self.outcome, availability::COUNTED_PERIODS_MAX);
+        let sides = Sides::with_limit(self.plan.nodes, self.whole(), availability::COUNTED_PERIODS_MAX);
         let had_disruption =
             !sides.periods.is_empty() || operations.iter().any(|operation| operation.status != OperationStatus::Ok);
         let show_heat_map = had_disruption && operations.len() >= HEAT_MAP_OPERATIONS_MIN;
-        let over_time = OperationsOverTime::of(&self.outcome).filter(|_| show_heat_map);
+        let over_time = OperationsOverTime::of(self.whole()).filter(|_| show_heat_map);
         section.parts.extend(over_time.iter().map(availability::over_time));
         availability::by_side(&sides).into_iter().for_each(|line| section.add_text(line));
         section
@@ -217,7 +221,7 @@ impl RunReport<'_> {
 
     /// Returns one line for reads and one for writes. The result is empty unless the run had both kinds of operation.
     fn reads_and_writes(&self) -> Vec<String> {
-        let count = |access| OperationCounts::of(access::operations(self.plan, &self.outcome, access));
+        let count = |access| OperationCounts::of(access::operations(self.plan, self.whole(), access));
         let (reads, writes) = (count(Access::Read), count(Access::Write));
         if reads.total == 0 || writes.total == 0 {
             return Vec::new();

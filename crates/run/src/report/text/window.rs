@@ -115,6 +115,7 @@ fn describe_sign(sign: OverloadSign) -> String {
         OverloadSign::ResponseTimes(from, to) => growth("the time until a response", from, to),
         OverloadSign::FullQueue(demand) => format!("a full queue gets {} of the work that it can serve", percentage(demand)),
         OverloadSign::Refusals(share) => format!("a saturated service refuses {} of the last requests", percentage(share)),
+        OverloadSign::Backlog(share) => format!("{} of the requests still wait for a saturated service", percentage(share)),
         OverloadSign::Crashes(share) => {
             format!("hosts crash on full inboxes, and {} of the last requests fail", percentage(share))
         }

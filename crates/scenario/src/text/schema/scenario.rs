@@ -25,7 +25,7 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
     defaulted!("seed", integer!(0..=u64::MAX), 1, "Seed that determines all random choices of a run.") => .seed,
     key("branches", types::TEXT,
         "Moments from which the run takes its random choices from another seed, such as \"1.5s/7,2s/9/priorities\". `quorate run --guided` prints them. Default: none."),
-    key("duration", types::DURATION, "Simulated time at which the run ends.").required(),
+    key("duration", types::DURATION, "Simulated time at which requests and faults end. The run then finishes what it began.").required(),
     defaulted!("until", types::STOP_CONDITION, "duration",
         "When to end a run: after the full \"duration\", or earlier, once all replicas have converged.") => .until,
     key("variant", types::VARIANT,

@@ -7,6 +7,7 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::terminal::{CliError, PathText, Status, append_lines, print_as};
 use quorate_python::embedded::usage_of;
 use quorate_python::worker::round_trip_count;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_scenario::escape::one_line;
 use serde::Serialize;
@@ -48,7 +49,7 @@ fn measure(scenario: ScenarioInput<'_>, seeds: u64) -> Result<Measurement, CliEr
     let (mut events, mut embedded_seeds) = (0, 0);
     for seed in (0..seeds).map(|index| plan.seed.wrapping_add(index)) {
         let earlier_runs = usage()?.run_count;
-        let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let report = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All);
         events += report.map_err(|failure| scenario.run_error(seed, &failure))?.outcome.events;
         embedded_seeds += u64::from(usage()?.run_count > earlier_runs);
     }

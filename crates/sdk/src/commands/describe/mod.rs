@@ -20,6 +20,7 @@ use quorate_run::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
+use quorate_scenario::metrics::Horizon;
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
@@ -115,7 +116,7 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_example(&mut text, latency_example(registry, key));
         }
         Topic::Check(name, meanings) => append_check_page(&mut text, name, meanings),
-        Topic::Metric(metric, protocols) => append_metric_page(&mut text, metric, protocols),
+        Topic::Metric(metric, protocols) => append_metric_page(registry, &mut text, metric, protocols),
         Topic::Model(model) => {
             append_title(&mut text, topic, model.summary);
             let checks = CHECKS.iter().filter(|check| check.models.contains(&model.model)).map(|check| check.name);
@@ -291,11 +292,15 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
     }
 }
 
-fn append_metric_page(text: &mut String, metric: &'static MetricInfo, protocols: &[&'static str]) {
+fn append_metric_page(registry: &Registry, text: &mut String, metric: &'static MetricInfo, protocols: &[&'static str]) {
     append_title(text, &Topic::Metric(metric, protocols.to_vec()), metric.summary);
     let unit_name = if metric.unit().is_empty() { "a plain number" } else { unit_in_words(metric.unit()) };
     let protocol_names = if protocols.is_empty() { "all".to_string() } else { protocols.join(", ") };
-    let mut rows = vec![("unit", unit_name.to_string()), ("protocols", protocol_names)];
+    let horizon = match quorate_run::describe::horizon_of(registry, metric, protocols) {
+        Horizon::Duration => "until the duration",
+        Horizon::Rest => "until the run has come to rest",
+    };
+    let mut rows = vec![("unit", unit_name.to_string()), ("protocols", protocol_names), ("measured", horizon.to_string())];
     if let Some(twin) = twin_of(metric.name) {
         rows.push(("caution", format!("It {}.", twin.difference)));
         rows.push(("see instead", twin.headline.to_string()));

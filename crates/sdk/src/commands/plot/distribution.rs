@@ -76,6 +76,11 @@ impl PlannedDistribution {
         }
         Err(CliError::Input(first_error.expect("the flags have at least one meaning")))
     }
+
+    /// `None` for a distribution over runs.
+    pub(super) fn meters_within_runs(self) -> Option<Vec<Meters>> {
+        if self.is_over_runs { None } else { Some(self.meters) }
+    }
 }
 
 /// `can_add_seeds` is false for a stored result.
@@ -97,9 +102,12 @@ pub(super) fn draw_runs(flags: &PlotFlags, groups: &mut RunGroups<'_>, can_add_s
         figure.add_run(samples, readings.map_err(|reason| no_figure(flags, &reason))?);
         row.iter().try_for_each(|row| runs.add_run(row)).map_err(spill::error)
     };
+    let without_row = |(readings, digest, caveats)| ((readings, None), digest, caveats);
+    let known = std::mem::take(&mut groups.known_readings).into_iter();
+    let known = known.map(|runs| runs.map(|runs| Vec::from_iter(runs.into_iter().map(without_row))));
     let (mut samples, mut means) = (Vec::new(), vec![Vec::new(); figure.variables.len()]);
     for (Group { place, runs: (own_samples, runs) }, meters) in
-        groups.fold(flags.threads, start, extract, add)?.into_iter().zip(&meters)
+        groups.fold(flags.threads, known, start, extract, add)?.into_iter().zip(&meters)
     {
         samples.push(Group { place, runs: own_samples });
         for (index, (variable, _)) in meters.means().enumerate() {

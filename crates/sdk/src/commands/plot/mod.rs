@@ -2,6 +2,7 @@
 //! [`quorate_lab_core::figures`] draws it.
 
 mod distribution;
+mod joined;
 mod run_groups;
 mod runs;
 mod sweep;
@@ -13,6 +14,7 @@ use crate::loading::Loader;
 use crate::loading::subject::{self, Subject};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText, Status, print};
+pub(super) use joined::JoinedRuns;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Width};
 use quorate_lab_core::sweep::Axis;
@@ -43,7 +45,7 @@ struct Drawn {
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status, CliError> {
     check_output(flags)?;
-    let Figure { svg, csv } = draw_figure(loader, flags)?;
+    let Figure { svg, csv } = draw_figure(loader, flags, None)?;
     if let Some(data) = &flags.data {
         write_file(data, &csv)?;
     }
@@ -54,8 +56,8 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
     Ok(Status::Held)
 }
 
-/// Draws the figure that the flags describe, and writes no file.
-pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, CliError> {
+/// Draws the figure that the flags describe, and writes no file. `joined` has what the runs of a sweep have read for it.
+pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags, joined: Option<&JoinedRuns>) -> Result<Figure, CliError> {
     check_kind(flags)?;
     let Drawn { mut chart, data, digest } = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
@@ -67,7 +69,7 @@ pub(crate) fn draw_figure(loader: &Loader, flags: &PlotFlags) -> Result<Figure, 
                 axes => runs::draw_scenario(loader, flags, &request, &axes)?,
             }
         }
-        Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder)?,
+        Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder, joined)?,
     };
     chart.note.extend((!flags.at.is_empty()).then(|| format!(" Only {}.", flags.at.join(", "))));
     // The no-break space keeps the digest on the line of its name.

@@ -1,5 +1,6 @@
 //! The runs behind the lines of a figure. A stored result lacks most of what figures need, so its runs are repeated.
 
+use super::joined::Extract;
 use super::{Drawn, SEEDS_DEFAULT, caveat_lines};
 use crate::resources::parallel::check_job_count;
 use crate::running::repetition::warn_unless_repeating;
@@ -7,6 +8,7 @@ use crate::running::seed_tally::SeedRange;
 use crate::running::seeds::{RunError, stream_seeds};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
+use quorate_lab_core::figures::distribution::RunReadings;
 use quorate_lab_core::figures::{Chart, Group, Place, combined_digest};
 use quorate_run::measure::{Caveats, RunRow};
 use quorate_run::run::RunReport;
@@ -20,6 +22,8 @@ pub(super) struct RunGroups<'a> {
     origins: Vec<Origin<'a>>,
     /// Those of each run, once it has run.
     pub(super) digests: Vec<Vec<Digest>>,
+    /// The readings of each run for a distribution, if its sweep has taken them. May be empty.
+    pub(super) known_readings: Vec<Option<Vec<Extract<Result<RunReadings, String>>>>>,
     caveats: Caveats,
     makes_rows: bool,
 }
@@ -45,10 +49,11 @@ impl<'a> RunGroups<'a> {
         self.origins.iter_mut().for_each(|origin| _ = origin.seeds.get_or_insert(SEEDS_DEFAULT));
     }
 
-    /// Runs each group. `start` and `extract` get the index of the group, and `add` the extracts in the order of their seeds.
+    /// Runs each group whose extracts are not `known`. `start` and `extract` get the index of the group, and `add` the extracts in the order of their seeds.
     pub(super) fn fold<T: Send, Sum: Send>(
         &mut self,
         threads: Option<u16>,
+        mut known: impl Iterator<Item = Option<Vec<Extract<T>>>>,
         start: impl Fn(usize) -> Sum,
         extract: impl Fn(usize, &RunReport<'_>, Option<RunRow>) -> T + Sync,
         add: impl Fn(&mut Sum, T) -> Result<(), CliError> + Sync,
@@ -56,24 +61,29 @@ impl<'a> RunGroups<'a> {
         let (mut groups, mut caveats) = (Vec::new(), Caveats::default());
         self.digests.clear();
         for (index, (plan, Origin { place, first_seed, seeds, run_error })) in self.plans.iter().zip(&self.origins).enumerate() {
-            warn_unless_repeating(seeds.map(|_| plan));
             let (count, mut sum, mut digests) = (seeds.unwrap_or(1), start(index), Vec::new());
             check_job_count(count, "seeds")?;
             let extract =
                 |report: &RunReport<'_>, row| (extract(index, report, row), report.outcome.digest, report.run_caveats());
-            stream_seeds(
-                plan,
-                SeedRange { first: *first_seed, count },
-                self.makes_rows,
-                threads,
-                run_error,
-                extract,
-                |(extract, digest, own_caveats)| {
-                    caveats.add_run(0, &own_caveats);
-                    digests.push(digest);
-                    add(&mut sum, extract)
-                },
-            )?;
+            let consume = |(extract, digest, own_caveats): Extract<T>| {
+                caveats.add_run(0, &own_caveats);
+                digests.push(digest);
+                add(&mut sum, extract)
+            };
+            if let Some(extracts) = known.next().flatten() {
+                extracts.into_iter().try_for_each(consume)?;
+            } else {
+                warn_unless_repeating(seeds.map(|_| plan));
+                stream_seeds(
+                    plan,
+                    SeedRange { first: *first_seed, count },
+                    self.makes_rows,
+                    threads,
+                    run_error,
+                    extract,
+                    consume,
+                )?;
+            }
             groups.push(Group { place: place.clone(), runs: sum });
             self.digests.push(digests);
         }
@@ -91,7 +101,7 @@ impl<'a> RunGroups<'a> {
             runs.push(run);
             Ok(())
         };
-        self.fold(threads, |_| Vec::new(), |index, report, _| extract(index, report), add)
+        self.fold(threads, std::iter::empty(), |_| Vec::new(), |index, report, _| extract(index, report), add)
     }
 
     /// Adds what is known of the runs to their chart. `measures` are those that it shows, if the user wrote any.

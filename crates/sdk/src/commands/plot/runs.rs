@@ -3,7 +3,7 @@
 
 use super::distribution::{self, PlannedDistribution};
 use super::run_groups::{Origin, RunGroups};
-use super::{Drawn, NAMED_BOUND, no_figure, reject_flags};
+use super::{Drawn, JoinedRuns, NAMED_BOUND, no_figure, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput};
 use crate::sweeps::all_set_args;
@@ -107,7 +107,12 @@ pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Re
 }
 
 /// Repeats the runs at some points of a sweep, and draws them if they have the stored digests.
-pub(super) fn draw_points(flags: &PlotFlags, results: &Results, places: Vec<(u64, Place)>) -> Result<Drawn, CliError> {
+pub(super) fn draw_points(
+    flags: &PlotFlags,
+    results: &Results,
+    places: Vec<(u64, Place)>,
+    joined: Option<&JoinedRuns>,
+) -> Result<Drawn, CliError> {
     let (manifest, mut groups) = (&results.manifest, RunGroups::default());
     let seeds = flags.seeds.map_or(manifest.seeds, u64::from);
     if seeds > manifest.seeds {
@@ -118,6 +123,7 @@ pub(super) fn draw_points(flags: &PlotFlags, results: &Results, places: Vec<(u64
         let (file, sets) = (Path::new(&manifest.file), all_set_args(manifest, point));
         let run_error =
             Box::new(move |seed, failure: &_| ScenarioInput::new(&results.loader, file, &sets).run_error(seed, failure));
+        groups.known_readings.push(joined.and_then(|joined| joined.take(point, manifest.first_seed, seeds)));
         groups.add(results.load_plan(point)?, Origin { place, first_seed: manifest.first_seed, seeds: Some(seeds), run_error });
     }
     let drawn = draw_groups(flags, &mut groups, true)?;

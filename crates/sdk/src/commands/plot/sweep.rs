@@ -1,6 +1,6 @@
 //! Draws figures of sweeps. Columns are read in blocks, so memory use does not grow with the number of rows.
 
-use super::{Drawn, SEEDS_DEFAULT, check_kind, distribution, is_by_key, reject_flags, runs};
+use super::{Drawn, JoinedRuns, SEEDS_DEFAULT, check_kind, distribution, is_by_key, reject_flags, runs};
 use crate::flags::PlotFlags;
 use crate::loading::Loader;
 use crate::running::repetition::warn_unless_repeating;
@@ -33,7 +33,12 @@ pub(crate) fn check_figure(flags: &PlotFlags, columns: &[String], source: SweepS
     runs::check_measures(flags, places.into_iter().filter_map(|(point, _)| (source.plan_at)(point)).collect())
 }
 
-pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<Drawn, CliError> {
+pub(super) fn draw_folder(
+    loader: &Loader,
+    flags: &PlotFlags,
+    folder: &Path,
+    joined: Option<&JoinedRuns>,
+) -> Result<Drawn, CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seed", "--set", "--vary"])?;
     let results = Results::open(loader, folder)?;
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
@@ -42,7 +47,7 @@ pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> 
         let places = runs::choose_points(flags, &results.manifest.axes, UNVARIED)?;
         let chart = match distribution::stored_variables(flags, source) {
             Some(variables) => distribution::draw_rows(flags, &results, variables, places)?,
-            None => runs::draw_points(flags, &results, places)?.chart,
+            None => runs::draw_points(flags, &results, places, joined)?.chart,
         };
         return Ok(Drawn { chart, data: None, digest: digest_of_rows(flags, &results)? });
     }

@@ -128,7 +128,7 @@ pub(super) fn compare_figures(audit: &mut Audit, loader: &Loader, threads: Optio
     }
     for figure in figures {
         let name = figure.name.clone();
-        match draw(loader, figure, threads) {
+        match draw(loader, figure, threads, None) {
             Ok(files) => {
                 let intact = files.iter().filter(|(file, _)| !damaged.contains(&file));
                 intact.for_each(|(file, content)| compare_file(audit, &in_folder(file), content));

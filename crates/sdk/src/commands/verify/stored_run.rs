@@ -16,6 +16,7 @@ use crate::running::seed_tally::{SeedRange, SeedRun, SeedTally, take_history};
 use crate::sweeps::resume::evenly_spread;
 use crate::terminal::{CliError, PathText};
 use quorate_lab_core::corrections::Change;
+use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunReport, Verify, run_seed_with_detail};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
@@ -68,7 +69,7 @@ struct Repetition<'a> {
 
 impl Repetition<'_> {
     fn run<'p>(&self, plan: &'p Plan, seed: u64) -> Result<RunReport<'p>, CliError> {
-        let report = run_seed_with_detail(plan, seed, self.verify, ReportDetail::History);
+        let report = run_seed_with_detail(plan, seed, self.verify, ReportDetail::History, &WantedMetrics::All);
         report.map_err(|failure| CliError::Input(format!("the run now fails: {failure}")))
     }
 

@@ -13,7 +13,7 @@ impl RunReport<'_> {
             .into_iter()
             .flat_map(|expectation| expectation.claim.inputs())
             .find(|input| &*input.name == METRIC)?;
-        let (last_heal, last_update) = (self.outcome.convergence.last_heal?, self.outcome.convergence.last_update?);
+        let (last_heal, last_update) = (self.whole().convergence.last_heal?, self.whole().convergence.last_update?);
         let has_earlier_repair = self.outcome.strikes.iter().any(|record| {
             matches!(
                 record.planned.fault,

@@ -15,7 +15,10 @@ use std::cmp::Reverse;
 
 pub(in crate::report::text) struct HeadlineText<'r> {
     report: &'r RunReport<'r>,
+    /// For the costs.
     run: HeadlineRun<'r>,
+    /// For the waits.
+    whole: HeadlineRun<'r>,
 }
 
 /// Rounds a mean to what a reader can take in.
@@ -40,7 +43,7 @@ fn size(bytes: f64) -> String {
 
 impl<'r> HeadlineText<'r> {
     pub(in crate::report::text) fn of(report: &'r RunReport<'r>) -> Option<HeadlineText<'r>> {
-        Some(HeadlineText { report, run: HeadlineRun::of(&report.outcome)? })
+        Some(HeadlineText { report, run: HeadlineRun::of(&report.outcome)?, whole: HeadlineRun::of(report.whole())? })
     }
 
     /// A row for each measure that has something to say.
@@ -55,7 +58,7 @@ impl<'r> HeadlineText<'r> {
             self.row("catching up", self.time(CATCHUP_TIME), &[CATCHUP_TIME], CATCHUP_TIME),
         ];
         // A short report drops its last rows first, and a mere lower bound says least.
-        if self.run.data.outage.is_some_and(|outage| outage.is_coarse) {
+        if self.whole.data.outage.is_some_and(|outage| outage.is_coarse) {
             let [.., outage, catch_up] = &mut rows;
             std::mem::swap(outage, catch_up);
         }
@@ -66,7 +69,8 @@ impl<'r> HeadlineText<'r> {
     fn row(&self, label: &'static str, value: Option<String>, metrics: &[&str], name: &'static str) -> Option<Row> {
         let is_headline = of_protocol(self.report.plan.protocol.0).any(|headline| headline.name == metrics[0]);
         let of_protocol = self.report.outcome.omissions.iter().filter(|(metric, _)| metrics.contains(metric));
-        let omissions = metrics.iter().flat_map(|metric| self.run.value(metric).omissions());
+        let run = if is_wait(metrics[0]) { self.whole } else { self.run };
+        let omissions = metrics.iter().flat_map(|metric| run.value(metric).omissions());
         let mut notes = Vec::new();
         for note in omissions.chain(of_protocol.map(|(_, omission)| *omission)).map(note_on) {
             notes.extend((!notes.contains(&note)).then_some(note));
@@ -91,7 +95,7 @@ impl<'r> HeadlineText<'r> {
     }
 
     fn propagation(&self) -> Option<String> {
-        if self.run.data.waits.as_ref()?.unseen.longest {
+        if self.whole.data.waits.as_ref()?.unseen.longest {
             return Some("unknown".to_string());
         }
         match (self.time(PROPAGATION_P50), self.time(PROPAGATION_MAX)?) {
@@ -103,7 +107,7 @@ impl<'r> HeadlineText<'r> {
     /// The clients' own pauses say nothing about the service. Neither does an ordinary latency, or a run without any success.
     fn outage(&self) -> Option<String> {
         let usual = self.report.metric("op.latency_p50").filter(|_| self.run.work().1 > 0)?;
-        let outage = self.run.data.outage.filter(|outage| outage.is_final || seconds(outage.length) > 2.0 * usual)?;
+        let outage = self.whole.data.outage.filter(|outage| outage.is_final || seconds(outage.length) > 2.0 * usual)?;
         match outage.is_coarse {
             true => (outage.length > 0).then(|| format!("at least {}", format_seconds(seconds(outage.length)))),
             false => self.time(FAILOVER_TIME),
@@ -112,7 +116,7 @@ impl<'r> HeadlineText<'r> {
 
     /// `None` also for 0.
     fn time(&self, metric: &str) -> Option<String> {
-        match self.run.value(metric).reading {
+        match self.whole.value(metric).reading {
             Reading::Never(_) => Some("until the end".to_string()),
             reading => reading.number().filter(|time| *time > 0.0).map(format_seconds),
         }

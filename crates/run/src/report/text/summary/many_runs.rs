@@ -1,6 +1,7 @@
 //! The short report of many runs.
 
 use super::headlines::gloss;
+use super::rest_fact;
 use super::{
     Cause, FURTHER_EVIDENCE_CHARS_MAX, FURTHER_FAILURES_MAX, LINES_MAX, Overview, default_part_fact, describe_evidence,
     describe_findings, describe_status, expectation_finding, latency_fact, paragraph_with_label, refusals_fact, sentence_lines,
@@ -20,6 +21,7 @@ use quorate_engine::abridge::abridge;
 use quorate_engine::collections::CompactSort;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{IN_THE_FIRST, VerdictStatus};
+use quorate_scenario::metrics::REST_TIME;
 use quorate_scenario::metrics::{Unit, headlines};
 use quorate_scenario::numbers;
 use std::cmp::Reverse;
@@ -184,6 +186,7 @@ impl RunSummary<'_> {
         let [ok, refused] = ["ops.ok", "ops.refused"].map(|name| self.summary_of(name).map_or(0.0, |summary| summary.mean));
         facts.extend(refusals_fact(ok, refused));
         facts.extend(self.window_facts());
+        facts.extend(rest_fact(self.plan, self.summary_of(REST_TIME).map(|summary| summary.max), "up to "));
         facts.extend(self.alert_facts());
         let means = measures_fact(self.plan, |metric| match self.distribution_of(&metric.name) {
             Some(distribution) => {

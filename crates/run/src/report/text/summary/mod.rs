@@ -16,6 +16,7 @@ use crate::run::{Unanswered, refused_percent};
 use numbers::count_with_noun;
 use quorate_engine::abridge::abridge;
 use quorate_engine::id::NodeId;
+use quorate_engine::time::seconds;
 use quorate_harness::delivery_order::DeliveryOrder;
 use quorate_harness::judge::{self};
 use quorate_harness::orders::promised_order;
@@ -262,6 +263,11 @@ pub fn paragraph_with_label(label: &str, content: &str) -> String {
     paragraph(&format!("  {label:<13}"), content)
 }
 
+/// Says so if the open work took more than a tenth of the duration. `bound` precedes the time.
+fn rest_fact(plan: &Plan, rest_time_s: Option<f64>, bound: &str) -> Option<(&'static str, String)> {
+    let time = numbers::format_seconds(rest_time_s.filter(|time| *time > seconds(plan.duration) / 10.0)?);
+    Some(("Rest", format!("the open work took {bound}{time} after the duration (rest.time)")))
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,6 +1,7 @@
 //! The short report of one run.
 
 use super::headlines::HeadlineText;
+use super::rest_fact;
 use super::rows::{Row, table};
 use super::{
     Cause, LINES_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_status, expectation_finding,
@@ -26,6 +27,7 @@ use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::checks::{has_status, is_assertion, premature_metric_reason};
 use quorate_scenario::expect::{Expectation, RunResults, VerdictStatus};
+use quorate_scenario::metrics::REST_TIME;
 use quorate_scenario::metrics::headlines::is_headline;
 use quorate_scenario::numbers::{self, format_nanos};
 
@@ -112,7 +114,7 @@ impl RunReport<'_> {
 
     /// Without a success, the times would be those of refusals.
     fn latency_row(&self) -> Option<Row> {
-        let counts = Some(OperationCounts::of(&self.outcome.operations)).filter(|counts| counts.ok > 0)?;
+        let counts = Some(OperationCounts::of(&self.whole().operations)).filter(|counts| counts.ok > 0)?;
         let (median, p99) = self.metric("op.latency_p50").zip(self.metric("op.latency_p99")).filter(|(_, p99)| *p99 > 0.0)?;
         let value = match [median, p99].map(numbers::format_seconds) {
             [median, p99] if median == p99 => median,
@@ -134,7 +136,7 @@ impl RunReport<'_> {
     /// The scenario's own measures, and then its protocol's. With an ending of its own, the headline measures say enough.
     fn rows_of_metrics(&self, metrics: &[KeyMetric]) -> Vec<Row> {
         let marks = Marks::of_run(self);
-        let says_enough = self.outcome.ending.is_some();
+        let says_enough = self.whole().ending.is_some();
         let is_shown = |metric: &KeyMetric| !is_headline(&metric.name) && (!says_enough || is_bounded(self.plan, &metric.name));
         let row = |metric: KeyMetric| Row {
             value: numbers::format_value(metric.value, metric.unit),
@@ -152,7 +154,7 @@ impl RunReport<'_> {
         facts.extend(self.describe_unstable_leader().map(|line| ("Leader", line)));
         facts.extend(super::order_fact(self.plan, &self.check_results()));
         facts.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| ("Steps", line)));
-        let difference = self.outcome.state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
+        let difference = self.whole().state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
         facts.extend(difference.map(|line| ("Difference", line)));
         facts.extend(crate::report::data_files::facts(self.plan));
         facts.extend(hosted::course_facts(self.plan, &self.outcome));
@@ -174,18 +176,19 @@ impl RunReport<'_> {
             facts.push(("Note", "convergence and propagation ignore the updates whose ids were already in use".to_string()));
         }
         if self.plan.protocol.hides_updates
-            && self.outcome.convergence.since.is_some()
-            && self.outcome.convergence.last_update.is_some()
+            && self.whole().convergence.since.is_some()
+            && self.whole().convergence.last_update.is_some()
             && self.metric("updates.lost").is_none()
         {
             facts.push(("Note", "a crash may have lost an update, which only applied_requests can tell".to_string()));
         }
+        facts.extend(rest_fact(self.plan, self.metric(REST_TIME), ""));
         facts.extend(self.harm(parts));
         // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_ended_early = PYTHON_CONDUCT.iter().any(|conduct| is_violated(conduct.name)) || self.ending().cut_short.is_some();
-        let lacks_success = OperationCounts::of(&self.outcome.operations).ok == 0;
+        let lacks_success = OperationCounts::of(&self.whole().operations).ok == 0;
         if (lacks_success || self.plan.protocol.options_define_test) && !idle.is_empty() && !has_ended_early {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
@@ -209,7 +212,7 @@ impl RunReport<'_> {
     /// Leaves out what is only held up: by the end of the run, by a lasting fault, or by participants that the ending names.
     fn harm(&self, parts: &PartTables<'_>) -> Option<Fact> {
         let is_spreading = has_status(self, CONVERGES.name, Status::TooShort) || self.outcome.faults().lasting_fault().is_some();
-        let has_blocked = self.outcome.doubts.iter().any(|doubt| doubt.until.is_none());
+        let has_blocked = self.whole().doubts.iter().any(|doubt| doubt.until.is_none());
         harm_fact(self.plan, parts, |name, unit| {
             let is_premature = premature_metric_reason(name, self).is_some() || is_spreading && name == "updates.lost";
             let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
@@ -244,12 +247,12 @@ impl RunReport<'_> {
     /// The last change of leader before a violation. One of liveness happens at the end of the run.
     fn describe_change_of_leader(&self, check: &str) -> Option<String> {
         let finding = self.findings().find(|finding| finding.check == check && finding.status == Status::Violated)?;
-        let completions = finding.operations.iter().filter_map(|id| self.outcome.operations.get(id.index())?.completed());
+        let completions = finding.operations.iter().filter_map(|id| self.whole().operations.get(id.index())?.completed());
         let at = match finding.is_liveness {
-            true => self.outcome.ended,
+            true => self.whole().ended,
             false => finding.times.iter().copied().chain(completions).max()?,
         };
-        let changes = &self.outcome.leader_changes;
+        let changes = &self.whole().leader_changes;
         let [.., (_, old), (since, new)] = changes[..changes.partition_point(|(since, _)| *since <= at)] else { return None };
         Some(format!("the last change of leader until then: from {old} to {new} at {}", format_nanos(since.0)))
     }

@@ -1,13 +1,10 @@
-//! Measures the idle traffic of a run that has too little rest, in the same run with a quiet period at its end. See "Work and idle
-//! traffic" in `docs/headlines.md`.
+//! Measures the idle traffic of a run that has too little rest, by letting it go on. See "Work and idle traffic" in `docs/headlines.md`.
 
-use super::{GROWTH, QUIET_DURATIONS_MAX, setup_with_quiet_period, work};
-use crate::run::headlines::HeadlineRun;
-use crate::run::run_protocol;
+use super::continuation::{Continuation, work};
+use super::headlines::HeadlineRun;
+use super::reruns::{GROWTH, QUIET_DURATIONS_MAX};
 use quorate_engine::outcome::Outcome;
-use quorate_engine::time::{Nanos, SECOND};
-use quorate_harness::job::{Job, ReportDetail};
-use quorate_scenario::plan::Plan;
+use quorate_engine::time::{Nanos, SECOND, Time};
 
 /// No continuation is begun that would take more [`work`] than this. A larger run keeps its estimate, with its mark.
 const WORK_MAX: u64 = 1_000_000;
@@ -21,7 +18,9 @@ const QUIET_MIN: Nanos = 10 * SECOND;
 /// A quiet period that is shorter than so many waits of a timer may lack that timer's rounds.
 const ROUNDS_MIN: u64 = 8;
 
-pub(in crate::run) fn measure_idle_traffic(plan: &Plan, job: &Job<'_>, outcome: &mut Outcome) {
+/// `outcome` is that at the duration. `rest_since` is the last activity of the whole run, which `run` continues.
+pub(super) fn measure_idle_traffic(run: &mut Continuation<'_>, outcome: &mut Outcome, mut rest_since: Time) {
+    let plan = run.plan;
     let lacks_rest = |outcome: &Outcome| HeadlineRun::of(outcome).is_some_and(|run| run.lacks_rest());
     let may_begin_rounds = outcome.end().0 < QUIET_MIN && outcome.last_timer.is_some();
     let needs_rest = |run: HeadlineRun<'_>| {
@@ -40,12 +39,15 @@ pub(in crate::run) fn measure_idle_traffic(plan: &Plan, job: &Job<'_>, outcome: 
     let quiet_max = first_quiet.saturating_mul(QUIET_DURATIONS_MAX);
     // A first period that is longer than the run is affordable even if it is as busy.
     let (mut quiet, mut expected_work, mut last) = (first_quiet, own_work.saturating_mul(2), None);
+    run.stop_judging();
+    run.lift_disk_capacity();
     while expected_work <= work_max && quiet <= quiet_max {
-        let Some(mut setup) = setup_with_quiet_period(job, end, quiet) else { break };
-        setup.settings.only_measures = true;
-        let longer_job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
-        let longer = run_protocol(plan, || (plan.protocol.run)(&longer_job)).ok().map(|report| report.outcome);
+        // The rounds count in the second half of the rest, which must not have begun yet.
+        let until = Time(end.0.saturating_add(quiet).max(run.end().0.saturating_add(run.end().since(rest_since))));
+        let longer = run.extend(until, None).map(|report| report.outcome);
         let Some(longer) = longer.filter(|longer| longer.cut_short.is_none() && longer.end() >= end) else { break };
+        quiet = until.since(end);
+        rest_since = longer.headlines.as_ref().map_or(rest_since, |headlines| headlines.rest_since());
         expected_work = own_work + work(&longer).saturating_sub(own_work).saturating_mul(GROWTH);
         // No quiet period awaits a timer that a scenario has turned off by making it long.
         let awaited_timer = longer.last_timer.map(|due| due.since(longer.ended)).filter(|wait| *wait < quiet_max);
