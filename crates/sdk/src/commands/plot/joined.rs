@@ -18,7 +18,7 @@ const ROWS_MAX: u64 = 20_000;
 /// What a figure takes from a run.
 pub(super) type Extract<T> = (T, Digest, Vec<RunCaveat>);
 
-type Readings = Result<RunReadings, String>;
+pub(super) type Readings = Result<RunReadings, String>;
 
 /// The readings for one figure.
 pub(crate) struct JoinedRuns {

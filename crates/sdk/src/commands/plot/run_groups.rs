@@ -1,6 +1,6 @@
 //! The runs behind the lines of a figure. A stored result lacks most of what figures need, so its runs are repeated.
 
-use super::joined::Extract;
+use super::joined::{Extract, Readings};
 use super::{Drawn, SEEDS_DEFAULT, caveat_lines};
 use crate::resources::parallel::check_job_count;
 use crate::running::repetition::warn_unless_repeating;
@@ -8,7 +8,6 @@ use crate::running::seed_tally::SeedRange;
 use crate::running::seeds::{RunError, stream_seeds};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::figures::distribution::RunReadings;
 use quorate_lab_core::figures::{Chart, Group, Place, combined_digest};
 use quorate_run::measure::{Caveats, RunRow};
 use quorate_run::run::RunReport;
@@ -23,7 +22,7 @@ pub(super) struct RunGroups<'a> {
     /// Those of each run, once it has run.
     pub(super) digests: Vec<Vec<Digest>>,
     /// The readings of each run for a distribution, if its sweep has taken them. May be empty.
-    pub(super) known_readings: Vec<Option<Vec<Extract<Result<RunReadings, String>>>>>,
+    pub(super) known_readings: Vec<Option<Vec<Extract<Readings>>>>,
     caveats: Caveats,
     makes_rows: bool,
 }
