@@ -1,4 +1,4 @@
-"""The general metrics of availability: see "Recovery times" in docs/expectations.md."""
+"""The general metrics of availability: see docs/recovery.md."""
 
 from itertools import pairwise
 

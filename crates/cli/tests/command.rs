@@ -174,7 +174,7 @@ fn a_closed_pipe_is_not_an_error() {
 fn the_json_report_of_one_run_has_all_keys() {
     let report = json(&["run", &scenario("gossip/push-pull-100.toml"), "--format", "json"]);
     let top_level_keys = "schema quorate commit scenario seed digest verdict expectations checks judged_checks obstacle metrics ledger diagnoses convergence operations availability \
-               availability_by_side faults faults_by_kind overflows byzantine clock_bounds changes evidence ended verified workload caveats qualifiers \
+               availability_by_side faults faults_by_kind overflows byzantine clock_bounds changes evidence ended verified workload declarations caveats qualifiers \
                value_caveats";
     assert_eq!(keys(&report), top_level_keys.split_whitespace().collect::<Vec<_>>());
     assert_eq!(keys(&report["expectations"][0]), ["name", "text", "verdict", "observed"]);

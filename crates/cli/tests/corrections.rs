@@ -12,9 +12,11 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
     let [ring_with_crash, ring_with_cut] = [crash, cut].map(|fault| format!("{fault}\nnetwork.topology = 'ring'"));
     let (bound, held) = (Change::Expectation("e"), Change::Verdict(VerdictStatus::Held));
     let undecided = Change::Verdict(VerdictStatus::Undecided);
-    let cases: [(&str, &str, &[Change<'_>], &str); 26] = [
+    let cases: [(&str, &str, &[Change<'_>], &str); 28] = [
         ("0.1.5", "", &[Change::Metric("cost.messages")], "headline-measures idle-traffic run-to-rest"),
         ("0.1.8", "", &[Change::Metric("cost.messages")], "idle-traffic run-to-rest"),
+        ("0.1.15", "expect.e = 'op.latency < 1s'", &[bound], "ranges"),
+        ("0.1.16", "expect.e = 'op.latency < 1s'", &[bound], ""),
         ("0.1.15", "", &[Change::Metric("cost.messages")], ""),
         ("0.1.9", "hosts = { egress = '1MB/s', ingress = '1MB/s' }", &[Change::Run], "overlapping-stages"),
         ("0.1.9", "hosts.egress = '1MB/s'", &[Change::Run], ""),
@@ -25,8 +27,13 @@ fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {
         ("0.1.11", "network.transport = 'tcp'", &[Change::Run], ""),
         ("0.1.8", "", &[Change::Metric("failover.time")], "pauses-of-clients run-to-rest"),
         ("0.1.6", "expect.e = 'rate(converges) > 90%'", &[held], "statistics-over-seeds"),
-        ("0.1.6", "expect.e = 'op.latency_p99 < 1s'", &[bound], "unanswered-operations run-to-rest"),
-        ("0.1.6", "expect.e = 'leader.longest_gap < 1s'", &[undecided, bound], "open-gaps one-rule-of-leaders run-to-rest"),
+        ("0.1.6", "expect.e = 'op.latency_p99 < 1s'", &[bound], "unanswered-operations run-to-rest ranges"),
+        (
+            "0.1.6",
+            "expect.e = 'leader.longest_gap < 1s'",
+            &[undecided, bound],
+            "open-gaps one-rule-of-leaders run-to-rest ranges",
+        ),
         ("0.1.6", "expect.e = 'messages.total < 9'", &[bound], ""),
         ("0.1.6", crash, &[Change::Check("converges")], "liveness-excuses run-to-rest"),
         ("0.1.6", "", &[Change::Check("converges")], "run-to-rest"),

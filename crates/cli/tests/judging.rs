@@ -3,15 +3,13 @@
 use crate::common::{
     TestFolder, assert_contains, assert_says, collapse_whitespace, effort, is_thorough, root, sample, scenario, select, words,
 };
-use quorate::prelude::Verdict;
-use quorate_harness::judge::verdict::WORDING;
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::metric_info::Nature;
 use quorate_harness::options::OptionType;
 use quorate_harness::registry::Protocol;
 use quorate_protocols::registry::protocols;
-use quorate_run::run::{RunReport, Unanswered, Verify, run_seed};
-use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_run::run::{RunReport, Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::{Files, Source};
 use serde_json::Value;
@@ -35,7 +33,8 @@ fn check_all_protocols(keys: &str, may_be_undecided: fn(&Finding) -> bool) {
         status => status == Status::Violated,
     };
     for protocol in sample(4, protocols()) {
-        let wrong = run(protocol, keys, |report| report.findings().filter(is_wrong).collect::<Vec<_>>());
+        let wrong =
+            run(protocol, keys, |report| report.checks.iter().filter(|finding| is_wrong(finding)).cloned().collect::<Vec<_>>());
         assert_eq!(wrong, Some(Vec::new()), "{} with\n{keys}", protocol.name);
     }
 }
@@ -47,7 +46,7 @@ fn in_an_idle_run_only_checks_with_cases_hold() {
     for protocol in protocols() {
         let inspected = run(protocol, "duration = \"5s\"\nnodes = 5", |report| {
             assert_eq!(report.verdict, VerdictStatus::Held, "{}", protocol.name);
-            for finding in report.findings().filter(|finding| finding.status == Status::Held) {
+            for finding in report.checks.iter().filter(|finding| finding.status == Status::Held) {
                 assert!(finding.cases > Some(0) && !of_clients.contains(&finding.check), "{}: {finding:?}", protocol.name);
             }
             assert!(report.outcome.events > 0 || report.judged_check_count() == 0, "{}", protocol.name);
@@ -81,7 +80,7 @@ fn no_broadcast_is_accused_if_half_of_its_processes_have_left_or_joined() {
     for protocol in broadcasts.filter(|protocol| protocol.checks.iter().any(|check| check.name == "agreement")) {
         for fault in ["leave", "join"] {
             let keys = format!("nodes = 4\nduration = '8s'\nfaults = [{{ at = '2s', {fault} = [2, 3] }}]\n{UPDATES}");
-            let violation = |report: &RunReport<'_>| report.findings().find(|finding| finding.status == Status::Violated);
+            let violation = |report: &RunReport<'_>| report.checks.violations().next().cloned();
             assert_eq!(run(protocol, &keys, violation), Some(None), "{} with\n{keys}", protocol.name);
         }
     }
@@ -115,7 +114,7 @@ fn a_pause_that_a_crash_ends_is_judged_like_one_that_ends_with_it() {
             let faults = format!("[{{ at = \"2s\", pause = 0{end} }}, {{ at = \"2100ms\", for = \"10ms\", crash = 0 }}]");
             run(protocol, &format!("duration = \"30s\"\nnodes = 4\nfaults = {faults}\n{UPDATES}"), |report| {
                 assert_eq!(report.outcome.faults().obstacle(), None, "{}", protocol.name);
-                report.findings().map(|finding| (finding.check, finding.status)).collect::<Vec<_>>()
+                report.checks.iter().map(|finding| (finding.check, finding.status)).collect::<Vec<_>>()
             })
         });
         assert!(until_crash.is_some() && until_crash == with_crash, "{}: {until_crash:?} and {with_crash:?}", protocol.name);
@@ -126,17 +125,16 @@ fn a_pause_that_a_crash_ends_is_judged_like_one_that_ends_with_it() {
 fn an_expected_check_that_saw_nothing_is_undecided_for_every_protocol() {
     for protocol in protocols().iter().filter(|protocol| protocol.checks.iter().any(|check| check.name == "linearizable")) {
         let verdicts = run(protocol, "duration = \"5s\"\nnodes = 5\nexpect.safe = \"linearizable\"", |report| {
-            (report.verdict, matches!(report.check("linearizable"), Some(Verdict::NotJudged(_))))
+            (report.verdict, report.checks.of("linearizable").is_some_and(|finding| !finding.status.is_judged()))
         });
         assert_eq!(verdicts, Some((VerdictStatus::Undecided, true)), "{}", protocol.name);
     }
 }
 
-/// Stored results keep only names, from which `Unanswered::affects` must still tell the latencies.
 #[test]
 fn every_metric_that_is_named_like_a_latency_is_declared_as_one() {
     for metric in protocols().iter().flat_map(quorate_scenario::metrics::for_protocol) {
-        let is_named_so = metric.unit() == "s" && Unanswered::affects(metric.name) && !metric.name.ends_with("_sum");
+        let is_named_so = metric.unit() == "s" && metric.name.contains("latency") && !metric.name.ends_with("_sum");
         assert!(!is_named_so || metric.nature == Nature::Latency, "{}", metric.name);
     }
 }
@@ -164,7 +162,7 @@ fn reports_say_what_a_verdict_rests_on() {
         (&format!("{converges} --set expect.c=convergence.time<=1s"), 1, &["Obstacle the partition 0-1 | 2-3 at 2s"]),
         (&format!("{converges} --set expect.c=convergence.time<=1s --seeds 3"), 1, &["0-1 | 2-3 at 2s lasts until the end"]),
         ("task-long", 0, &["after the duration (rest.time)"]),
-        ("task-long --set disks.capacity=1GB", 3, &[&format!("{}tasks-complete holds with duration=", WORDING.too_short)]),
+        ("task-long --set disks.capacity=1GB", 3, &["the run is too short: tasks-complete holds with duration="]),
         ("outbox-slow-batch", 0, &["after the duration (rest.time)"]),
         ("archive-short-timeout --set duration=3.95s", 0, &[]),
         ("archive-short-timeout --set duration=4s", 0, &[]),

@@ -2,7 +2,6 @@
 //! `answered`, `ops.goodput`, and the unanswered operations behind a latency.
 
 use crate::common::{self, TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, items, sample, select};
-use quorate_harness::judge::verdict::WORDING;
 use serde_json::Value;
 
 /// Clients write until the last instant.
@@ -201,7 +200,10 @@ fn an_expected_check_is_judged_even_if_the_protocol_does_not_promise_it() {
 fn an_undecided_result_is_not_called_a_failure() {
     let output = TestFolder::with("s.toml", BUSY).run(&args(&["run", "s.toml"], &["protocol=or-set", "hosts.service=100ms"]));
     common::check(&output, 3, &[]);
-    assert_contains(&collapse_whitespace(&output.stdout), &["is undecided, and 1 more undecided result", WORDING.too_short]);
+    assert_contains(
+        &collapse_whitespace(&output.stdout),
+        &["is undecided, and 1 more undecided result", "the run is too short: "],
+    );
     assert!(!output.stdout.contains("fail") && !output.stdout.contains("violated"), "{}", output.stdout);
 }
 

@@ -103,6 +103,7 @@ mod tutorial;
 mod understood_files;
 mod unfinished_data;
 mod user_text;
+mod values;
 mod verdicts;
 mod window;
 mod writes;

@@ -4,8 +4,8 @@ use crate::common::{TestFolder, assert_contains, check, is_thorough, sample, tab
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, SweepMeasure, SweepSource, SweepTable};
 use quorate_lab_core::sweep::{Axis, Column, Manifest, Partitioning};
-use quorate_run::measure::{Estimate, Statistics};
-use quorate_scenario::metrics::{Unit, support};
+use quorate_run::estimate::{Estimate, Statistics};
+use quorate_scenario::metrics::{Unit, stored::meaning_of};
 use quorate_scenario::statistics::Interval;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -171,17 +171,17 @@ fn constructed_sweep() -> Manifest {
         axes: vec![Axis::parse("load=100/s,200/s,300/s,400/s").unwrap()],
         seeds: 4,
         first_seed: 1,
-        columns: columns.map(|(name, unit)| Column { name: name.to_string(), unit }).into(),
+        columns: columns.map(|(name, unit)| Column { name: name.to_string(), unit, meaning: meaning_of(name, None) }).into(),
         partitioning: Partitioning::new(16, 1),
     }
 }
 
 /// Each interval reaches from minus half the mean to one and a half times the mean.
 fn read(measures: &[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, String> {
-    let estimate = |mean: f64, Column { name, unit }: &Column| {
+    let estimate = |mean: f64, column: &Column| {
         let interval = Some(Interval { low: -0.5 * mean, high: 1.5 * mean });
         let statistics = Statistics { value: Some(mean), interval, count: 4, ..Statistics::default() };
-        Estimate::of(statistics, *unit, support(name, *unit))
+        Estimate::of(statistics, column.unit, column.metric().support())
     };
     let of_measure = |measure: &&SweepMeasure| {
         MEANS.map(|means| estimate(means[measure.column.unwrap()], &measure.manifest.columns[0])).into()

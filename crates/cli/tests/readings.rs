@@ -1,7 +1,6 @@
 //! Tests that a number, sentence or picture says what happened, on small scenarios whose right answer can be worked out by hand.
 
 use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, sample, words};
-use quorate_harness::judge::verdict::WORDING;
 use serde_json::Value;
 
 fn scenario(keys: &str) -> TestFolder {
@@ -348,10 +347,10 @@ expect.converges = "converges"
 ci.seeds = 3"#,
     );
     for command in ["run s.toml --seeds 3", "run s.toml --seeds 3 --full", "check s.toml"] {
-        assert_contains(&text(&folder, command), &[&format!("with seed 7, {}", WORDING.too_short)]);
+        assert_contains(&text(&folder, command), &["with seed 7, the run is too short: "]);
     }
     let refusal = collapse_whitespace(&folder.run(&words("shrink s.toml --property converges")).stderr);
-    assert_contains(&refusal, &[&format!("converges is undecided in this run: {}", WORDING.too_short)]);
+    assert_contains(&refusal, &["converges is undecided in this run: the run is too short: "]);
 }
 
 #[test]

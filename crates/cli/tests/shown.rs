@@ -133,7 +133,7 @@ fn operations_without_an_answer_meet_no_lower_bound_over_runs() {
     let cases = [
         ("mean(op.latency) >= 1s", 3, "the answers miss the bound"),
         ("p99(op.latency) >= 1s", 3, "the answers miss the bound"),
-        ("rate(op.latency <= 1s) <= 90%", 1, ""),
+        ("rate(op.latency <= 1s) <= 90%", 3, "got no answer"),
         ("mean(op.latency) >= 5ms", 0, ""),
     ];
     check(RAFT, "check --seeds 2", &[PAUSE], &cases);
@@ -161,16 +161,16 @@ fn statistics_over_runs_count_unanswered_operations_in_every_command() {
 
 #[test]
 #[ignore = "slow unless the command is optimised"]
-fn an_operation_in_flight_counts_once_it_has_outwaited_the_bound() {
+fn an_operation_in_flight_meets_no_bound_and_fails_those_that_it_has_outwaited() {
     let patient = [PATIENT, "faults=[{ at = '2s', pause = 'all' }]"];
     let cases = [
         ("op.latency_max <= 500ms", 1, ""),
-        ("op.latency_max <= 1100ms", 0, ""),
+        ("op.latency_max <= 1100ms", 3, "a wait was cut off"),
         ("p99(op.latency) <= 500ms", 1, ""),
-        ("p99(op.latency) <= 1100ms", 0, ""),
+        ("p99(op.latency) <= 1100ms", 3, "a wait was cut off"),
         ("latency(operations(), statistic = max) <= 500ms", 1, ""),
         ("op.latency <= 500ms", 3, "a wait was cut off"),
-        ("op.latency <= 1100ms", 0, ""),
+        ("op.latency <= 1100ms", 3, "a wait was cut off"),
     ];
     check(RAFT, "run", &patient, &cases);
 }
@@ -207,12 +207,15 @@ fn a_rank_of_a_scaled_latency_is_over_runs() {
 #[ignore = "slow unless the command is optimised"]
 fn an_open_gap_meets_no_upper_bound() {
     let late = ["faults=[{ at = '2200ms', crash = [0, 1] }]"];
-    for gap in ["leader.longest_gap", "leader.total_gap", "availability.longest_gap", "writes.longest_gap * 1"] {
+    // The run goes on without a leader, but its clients ask no more.
+    for (gap, status) in
+        [("leader.longest_gap", 1), ("leader.total_gap", 1), ("availability.longest_gap", 3), ("writes.longest_gap * 1", 3)]
+    {
         let claim = format!("{gap} <= 2s");
         check(RAFT, "run", &[], &[(&claim, 0, "")]);
-        check(RAFT, "run", &late, &[(&claim, 3, "a wait was cut off")]);
+        check(RAFT, "run", &late, &[(&claim, status, "")]);
     }
-    check(RAFT, "check --seeds 2", &late, &[("mean(leader.longest_gap) <= 2s", 3, ""), ("leader.longest_gap <= 500ms", 1, "")]);
+    check(RAFT, "check --seeds 2", &late, &[("mean(leader.longest_gap) <= 2s", 1, ""), ("leader.longest_gap <= 500ms", 1, "")]);
 }
 
 #[test]

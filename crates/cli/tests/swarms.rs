@@ -32,7 +32,7 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
 #[test]
 #[ignore = "slow unless the command is optimised"]
 fn a_swarm_does_not_pass_by_waiting() {
-    check_report(&run(&words("run raft/late-swarm --seed 91000004")), 1, &["expected rest.time == 0s"]);
+    check_report(&run(&words("run raft/late-swarm --seed 91000004")), 1, &["expected rest.last_progress == 0s"]);
 }
 
 #[test]

@@ -29,6 +29,8 @@ struct Check {
     is_timed: bool,
     /// Whether the name is a constant, by which other code may refer to the check.
     has_shared_name: bool,
+    /// That of a shared check.
+    kind: Option<TokenStream>,
 }
 
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
@@ -50,7 +52,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             quote! { Self::#ident.name() }
         };
         if matches!(check.judge, Judge::Monitor | Judge::Report | Judge::AtEnd(_)) {
-            infos.extend(quote! { ::quorate::derived::CheckInfo::new(#name, #summary), });
+            let kind = check.kind.iter();
+            infos.extend(quote! { ::quorate::derived::CheckInfo::new(#name, #summary)#(.of_kind(#kind))*, });
         }
         match &check.judge {
             Judge::Monitor => monitored.extend(quote! { #name, }),
@@ -136,7 +139,7 @@ fn missing_actor(input: &DeriveInput) -> Error {
 
 fn parse_check(variant: &Variant, actor: &TokenStream) -> Result<Check> {
     require_unit(variant, "a check")?;
-    let (mut judge, mut name, mut summary) = (None, None, None);
+    let (mut judge, mut name, mut summary, mut kind) = (None, None, None, None);
     let (mut cases, mut is_timed, mut has_shared_name) = (Vec::new(), false, false);
     for argument in arguments(&variant.attrs, "check")?.into_iter().flatten() {
         if let Some(next) = parse_judge(&argument) {
@@ -155,6 +158,7 @@ fn parse_check(variant: &Variant, actor: &TokenStream) -> Result<Check> {
             (_, "shared", Some('=')) => {
                 name = Some(quote! { #value.name });
                 summary = Some(quote! { #value.summary });
+                kind = Some(quote! { #value.kind });
                 has_shared_name = true;
             }
             (_, "timed", None) => is_timed = true,
@@ -184,7 +188,7 @@ fn parse_check(variant: &Variant, actor: &TokenStream) -> Result<Check> {
         }
     };
     let default_name = kebab_case(&variant.ident);
-    Ok(Check { name: name.unwrap_or_else(|| quote! { #default_name }), summary, judge, cases, is_timed, has_shared_name })
+    Ok(Check { name: name.unwrap_or_else(|| quote! { #default_name }), summary, kind, judge, cases, is_timed, has_shared_name })
 }
 
 fn parse_judge(argument: &Argument) -> Option<Judge> {

@@ -204,7 +204,8 @@ pub fn derive_options(input: TokenStream) -> TokenStream {
 ///
 /// - `count!("name", value)`, and likewise `number!`, `share!`, `bytes!`, `seconds!` and `latency!`; see
 ///   `quorate::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
-///   With `#[harm]` after the doc comment, the short report shows the metric whenever it is not 0.
+///   With `#[harm]` after the doc comment, the short report shows the metric whenever it is not 0. `#[total]` declares a time
+///   that is no wait, and so ends with the duration. `#[signed]` declares a value that can be negative.
 /// - `fact_count!("name", &report.outcome, "kind")`: another name for the measure `facts(kind = …)`.
 /// - `shared!(INFO, value)`: a metric that a constant of the type `MetricInfo` declares.
 /// - `group!(LIST, measurements)`: the metrics of another such function.

@@ -32,7 +32,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 _ => format_ident!("{unit}"),
             };
             let (name, summary) = (format!("{name}{suffix}"), format!("{doc} ({statistic})"));
-            quote! { ::quorate::derived::MetricInfo::#constructor(#name, #summary) }
+            quote! { ::quorate::derived::MetricInfo::#constructor(#name, #summary).observed() }
         });
         metrics.push(quote! { [#(#statistics),*] });
         name_arms.extend(quote! { Self::#ident => #name, });

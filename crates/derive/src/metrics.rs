@@ -82,6 +82,8 @@ fn take_attributes(tokens: &mut Vec<TokenTree>) -> Result<Vec<Attribute>> {
 
 fn declare(statement: &str, attributes: &[Attribute], arguments: &Group, lists: &mut Vec<TokenStream>) -> Result<TokenStream> {
     let (doc, is_harm) = (doc_comment(attributes), attributes.iter().any(|attribute| attribute.path().is_ident("harm")));
+    let flags = attributes.iter().filter_map(|attribute| attribute.path().get_ident());
+    let flags = Vec::from_iter(flags.filter(|flag| *flag == "total" || *flag == "signed"));
     let is_comma = |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
     let mut tokens = arguments.stream().into_iter();
     let name: TokenStream = tokens.by_ref().take_while(|token| !is_comma(token)).collect();
@@ -95,13 +97,16 @@ fn declare(statement: &str, attributes: &[Attribute], arguments: &Group, lists: 
         Some(_) if doc.is_empty() => return Err(Error::new(arguments.span(), "a metric needs a doc comment as its description")),
         Some((.., nature)) if is_harm => {
             let nature = format_ident!("{nature}");
-            (quote! { &[::quorate::derived::MetricInfo::harm(::quorate::derived::Nature::#nature, #name, #doc)] }, add(name))
+            (
+                quote! { &[::quorate::derived::MetricInfo::harm(::quorate::derived::Nature::#nature, #name, #doc)#(.#flags())*] },
+                add(name),
+            )
         }
         None if statement == "fact_count" => declare_fact_count(name, &doc, is_harm, &value, arguments)?,
         None if is_harm => return Err(Error::new(arguments.span(), "write #[harm] where the metric is declared")),
         Some((_, constructor, _)) => {
             let constructor = format_ident!("{constructor}");
-            (quote! { &[::quorate::derived::MetricInfo::#constructor(#name, #doc)] }, add(name))
+            (quote! { &[::quorate::derived::MetricInfo::#constructor(#name, #doc)#(.#flags())*] }, add(name))
         }
         None if statement == "shared" => (quote! { &[#name] }, add(quote! { #name.name })),
         None => (name, quote! { ::quorate::derived::TakesGroup::take_group(&mut __measured, #(#value)*) }),

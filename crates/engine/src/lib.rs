@@ -48,7 +48,7 @@ pub use config::{
 pub use devices::{clock, disk};
 pub use drivers::erased;
 pub use measure::{
-    convergence, deliveries, events, headlines, leaders, ledger, monitoring, omissions, outcome, periods, retries, timer_storm,
+    convergence, deliveries, events, headlines, leaders, ledger, monitoring, notes, outcome, periods, retries, timer_storm,
     waiting,
 };
 pub use protocol::{

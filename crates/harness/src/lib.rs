@@ -40,4 +40,4 @@ pub use blocks::{
 };
 pub use declare::{declaration, fingerprint, initial, observed, registry, run, settings};
 pub use jobs::{check_info, delivery_order, hosted, job, laws, metric_info, mistakes, options};
-pub use judging::{endings, history, judge, liveness, measurements, objects, orders, parts, problems, run_view, stored};
+pub use judging::{endings, history, judge, liveness, measurements, objects, orders, parts, problems, run_view};

@@ -13,9 +13,8 @@ pub mod stored;
 pub mod verdict;
 
 use paired_test::{contrast_of, with_enough_pairs};
-use quorate_harness::registry::Registry;
-use quorate_scenario::expect::Statistic;
-use quorate_scenario::metrics::{self, Direction, Unit};
+use quorate_scenario::expect::{MetricRef, Statistic};
+use quorate_scenario::metrics::{Direction, Meaning, Unit};
 use quorate_scenario::numbers::format_value;
 use quorate_scenario::statistics::paired::Contrast;
 use quorate_scenario::statistics::{Interval, Moments, runs_to_bound, share_interval};
@@ -27,8 +26,6 @@ pub const LEVEL: f64 = 0.95;
 /// Settings that decide when a change counts as a regression.
 #[derive(Clone, Debug)]
 pub struct ComparisonRules {
-    /// Supplies the units of protocol-specific metrics.
-    pub registry: Registry,
     /// The largest regression to accept, relative to the old mean: 0.05 for 5 %.
     pub margin: f64,
     /// Metrics for which lower is better. Overrides the built-in directions.
@@ -89,15 +86,15 @@ pub struct MetricComparison {
 
 /// Returns the number of statistical tests for a metric. One test compares the values. A censored metric, whose event may never
 /// happen in a run, needs a second test for how often the event happens.
-pub fn tests_per_metric(name: &str) -> u64 {
-    1 + u64::from(metrics::is_censored(name))
+pub fn tests_per_metric(meaning: Meaning) -> u64 {
+    1 + u64::from(meaning.is_wait)
 }
 
 /// What a comparison needs to know of a metric.
 #[derive(Clone, Copy)]
 struct Compared<'a> {
     name: &'a str,
-    unit: Option<Unit>,
+    unit: Unit,
     direction: Direction,
     is_censored: bool,
     statistic: Statistic,
@@ -108,9 +105,10 @@ impl ComparisonRules {
     ///
     /// # Panics
     /// If the lists have different lengths.
-    pub fn compare(&self, name: &str, before: &[Option<f64>], after: &[Option<f64>]) -> MetricComparison {
-        let (unit, direction) = (metrics::unit_of(self.registry.iter(), name), self.direction(name, metrics::direction(name)));
-        let metric = Compared { name, unit, direction, is_censored: metrics::is_censored(name), statistic: Statistic::Mean };
+    pub fn compare(&self, metric: &MetricRef, before: &[Option<f64>], after: &[Option<f64>]) -> MetricComparison {
+        let MetricRef { ref name, unit, meaning, .. } = *metric;
+        let direction = self.direction(name, meaning.better);
+        let metric = Compared { name, unit, direction, is_censored: meaning.is_wait, statistic: Statistic::Mean };
         self.compare_values(metric, [before, after], None)
     }
 
@@ -165,7 +163,7 @@ impl ComparisonRules {
         };
         MetricComparison {
             name: name.to_string(),
-            unit: unit.unwrap_or(Unit::Count),
+            unit,
             pairs: pairs.len() as u64,
             means,
             change,
@@ -261,19 +259,17 @@ mod tests {
     use Finding::*;
 
     fn rules() -> ComparisonRules {
-        ComparisonRules {
-            registry: quorate_protocols::registry::builtin(),
-            margin: 0.05,
-            lower_is_better: vec!["mine".to_string()],
-            higher_is_better: Vec::new(),
-            test_count: 50,
-        }
+        ComparisonRules { margin: 0.05, lower_is_better: vec!["mine".to_string()], higher_is_better: Vec::new(), test_count: 50 }
+    }
+
+    fn metric(name: &str) -> MetricRef {
+        MetricRef::stored(name, Unit::Count, quorate_scenario::metrics::stored::meaning_of(name, None))
     }
 
     /// A negative number stands for a missing value.
     fn finding_of(name: &str, before: &[f64], after: &[f64]) -> Finding {
         let with_missing = |values: &[f64]| values.iter().map(|value| (*value >= 0.0).then_some(*value)).collect::<Vec<_>>();
-        rules().compare(name, &with_missing(before), &with_missing(after)).finding
+        rules().compare(&metric(name), &with_missing(before), &with_missing(after)).finding
     }
 
     #[test]
@@ -320,7 +316,9 @@ mod tests {
         let single_test = ComparisonRules { test_count: 1, ..rules() };
         let change_with_ones = |after: usize| {
             let some = |values: Vec<f64>| values.into_iter().map(Some).collect::<Vec<_>>();
-            single_test.compare("raft.split_votes", &some(zeros_and_ones(200, 0)), &some(zeros_and_ones(200, after))).change
+            single_test
+                .compare(&metric("raft.split_votes"), &some(zeros_and_ones(200, 0)), &some(zeros_and_ones(200, after)))
+                .change
         };
         let (none, ten) = (change_with_ones(0), change_with_ones(10));
         assert!(none.low < -0.01 && none.high > 0.01, "200 equal pairs do not prove that there is no change: {none:?}");

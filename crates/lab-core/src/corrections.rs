@@ -7,15 +7,13 @@ use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{AdminCommand, ClientOperation};
 use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate_harness::metric_info::Nature;
 use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Protocol;
 use quorate_harness::retransmission::ADAPTIVE_RESEND;
-use quorate_run::measure::Unanswered;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
-use quorate_scenario::metrics::headlines::{FAILOVER_TIME, is_headline};
-use quorate_scenario::metrics::{Horizon, Trait, nature_of};
+use quorate_scenario::metrics::headlines::FAILOVER_TIME;
+use quorate_scenario::metrics::{Horizon, Kind, Meaning, Statistic, Unit, is_headline};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::RIGHT_VARIANT;
 use quorate_scenario::text::stored::{LAST_GUESSING_VERSION, former_bug_of, is_at_most};
@@ -46,13 +44,14 @@ pub struct Correction {
 }
 
 const RUN_TO_REST: &str = "run-to-rest";
+const RANGES: &str = "ranges";
 
 const CORRECTIONS: &[Correction] = &[
     Correction {
         name: "headline-measures",
         text: "the headline measures have other definitions",
         after: [0, 1, 5],
-        can_cause: |plan, change| inputs(plan, change).iter().any(|input| is_headline(input)),
+        can_cause: |plan, change| inputs(plan, change).iter().any(|input| is_headline(plan.protocol.0, input)),
     },
     Correction {
         name: "statistics-over-seeds",
@@ -67,15 +66,17 @@ const CORRECTIONS: &[Correction] = &[
         name: "unanswered-operations",
         text: "in a bound on latency, an operation that got no answer, or was refused by a dead node, ranks above every answer",
         after: [0, 1, 6],
-        can_cause: |plan, change| claim(plan, change).is_some_and(|claim| bounds_latency(plan, claim)),
+        can_cause: |plan, change| claim(plan, change).is_some_and(bounds_latency),
     },
     Correction {
         name: "latency-quantiles",
         text: "the quantiles and extremes of op.latency and window.latency are over operations",
         after: [0, 1, 6],
         can_cause: |plan, change| {
-            let is_extreme =
-                |name: &String| name == "op.latency_max" || quorate_scenario::metrics::EXTREME_LATENCIES.contains(&name.as_str());
+            let is_extreme = |name: &String| {
+                let meaning = meaning_in(plan, name);
+                meaning.kind == Kind::Latency && matches!(meaning.statistic, Statistic::Min | Statistic::Max)
+            };
             let reads_extreme = inputs(plan, change).iter().any(is_extreme);
             claim(plan, change).is_some_and(|claim| claim.pools_latencies() || reads_extreme && !claim.binds_each_run())
         },
@@ -106,7 +107,7 @@ const CORRECTIONS: &[Correction] = &[
         can_cause: |plan, change| {
             let counts_messages = |name: &String| name.starts_with("messages(") || name.starts_with("bytes(");
             let may_name_unsent_kind = plan.protocol.has_open_names && claim(plan, change).is_some();
-            let needs_update = |name: &String| Trait::Convergence.is_of(name) || name == "updates.lost";
+            let needs_update = |name: &String| meaning_in(plan, name).kind == Kind::Convergence || name == "updates.lost";
             [Change::Verdict(VerdictStatus::Undecided), Change::Check(TESTED)].contains(&change)
                 || claim(plan, change).is_some() && inputs(plan, change).iter().any(needs_update)
                 || may_name_unsent_kind && inputs(plan, change).iter().any(counts_messages)
@@ -307,18 +308,33 @@ const CORRECTIONS: &[Correction] = &[
                 is_of_idle_traffic
                     || name == "ops.overloaded"
                     || name.contains('(')
-                    || Horizon::of_metric(plan.protocol.metrics, name) == Horizon::Rest
+                    || meaning_in(plan, name).horizon == Horizon::Rest
             };
             let is_check = matches!(change, Change::Check(_)) || claim(plan, change).is_some_and(|claim| claim.check().is_some());
             !plan.protocol.is_opaque && (is_check || inputs(plan, change).iter().any(may_move))
         },
     },
+    Correction {
+        name: RANGES,
+        text: "a bound judges the whole range of a value, and a wait that is cut off may end at any later time",
+        after: [0, 1, 15],
+        can_cause: |plan, change| {
+            let may_be_range = |name: &String| {
+                let meaning = meaning_in(plan, name);
+                meaning.horizon == Horizon::Rest || meaning.kind.omits_unanswered() || name.contains('(')
+            };
+            let is_bound = claim(plan, change).is_some_and(|claim| claim.check().is_none());
+            let reads_range =
+                claim(plan, change).is_some_and(Claim::pools_latencies) || inputs(plan, change).iter().any(may_be_range);
+            (is_bound || plan.protocol.is_opaque) && reads_range || change == Change::Metric("rest.time")
+        },
+    },
 ];
 
 impl Correction {
-    /// Whether a value may mean something else since. Going on until the rest only completes the values that the duration had cut off.
+    /// Whether a value may mean something else since. The exceptions only concern the values that the end of a run cut off.
     pub fn redefines_values(&self) -> bool {
-        self.name != RUN_TO_REST
+        ![RUN_TO_REST, RANGES].contains(&self.name)
     }
 
     /// The corrections that can cause one of the changes. `version` is that of quorate when it stored the run, if that is known.
@@ -365,12 +381,17 @@ fn inputs(plan: &Plan, change: Change<'_>) -> Vec<String> {
 
 /// Whether the metric's value may leave out a wait that outlasted the run.
 fn may_be_cut_short(plan: &Plan, metric: &str) -> bool {
-    let is_own_time = nature_of(plan.protocol.0, metric) == Some(Nature::Duration) && !Trait::Convergence.is_of(metric);
-    is_own_time || is_headline(metric) || metric.starts_with("operations(") || metric == "messages.vs_formula"
+    let is_own_time = plan.metric(metric).is_some_and(|it| it.unit == Unit::Seconds && it.meaning.kind == Kind::Other);
+    let is_gap = metric.starts_with("availability.") || metric.starts_with("operations(");
+    is_own_time || is_gap || is_headline(plan.protocol.0, metric) || metric == "messages.vs_formula"
 }
 
-fn bounds_latency(plan: &Plan, claim: &Claim) -> bool {
-    let is_latency = |input: &MetricRef| Unanswered::affects_in(Some(plan.protocol.0), &input.name);
+fn meaning_in(plan: &Plan, metric: &str) -> Meaning {
+    plan.metric(metric).map_or(Meaning::PLAIN, |metric| metric.meaning)
+}
+
+fn bounds_latency(claim: &Claim) -> bool {
+    let is_latency = |input: &MetricRef| input.meaning.kind.omits_unanswered();
     claim.pools_latencies() || claim.inputs().iter().any(is_latency)
 }
 

@@ -45,7 +45,7 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
     let has_diverged = !has_converged && convergence["replicated"] == true;
     require(verdict("converges") != Some("ok") || !has_diverged, "check `converges` held, but the run did not converge");
     require(verdict("converges") != Some("violation") || !has_converged, "check `converges` failed, but the run converged");
-    let is_too_short = run.findings().any(|finding| finding.check == "converges" && finding.status == Status::TooShort);
+    let is_too_short = run.checks.has("converges", Status::TooShort);
     let denial = if is_too_short { " Convergence not yet" } else { " Convergence never" };
     require(
         unwrapped_text.contains(denial) != (has_converged || convergence["replicated"] == false),

@@ -45,7 +45,9 @@ fn each_seed_is_judged_by_its_own_bound() {
         };
         let failing: BTreeSet<u64> = (1..=12).filter(fails).collect();
         assert!(!failing.is_empty() && failing.len() < runs.len(), "{expectation}: {failing:?}");
-        let verdict = plan.expectations[0].judge_many(&runs, StoppingRule::FixedSample);
+        let rows = Vec::from_iter(runs.iter().map(|run| run.row()));
+        let summary = quorate_run::run::RunSummary::of(&plan, &rows, StoppingRule::FixedSample);
+        let verdict = &summary.findings[0].verdict;
         assert_eq!((verdict.standing, verdict.failed), (VerdictStatus::Failed, failing.len() as u64), "{expectation}");
         if !expectation.starts_with("rate") {
             let failed_alone = runs.iter().filter(|run| run.expectations[0].standing == VerdictStatus::Failed);

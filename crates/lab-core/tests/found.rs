@@ -18,7 +18,7 @@ fn the_scenarios_end_with_the_right_status() {
     for (text, check, status) in sample(2, cases) {
         let plan = parse_valid(text);
         let report = run_seed(&plan, plan.seed, Verify::IfExpected).unwrap();
-        let found = report.findings().find(|finding| finding.check == check).map(|finding| finding.status.name());
+        let found = report.checks.of(check).map(|finding| finding.status.name());
         assert_eq!(found, Some(status), "{}", plan.name);
     }
 }

@@ -1,7 +1,6 @@
 //! Tests what the plan and the report of a small scenario hold.
 
 use crate::common::parse;
-use quorate_check::Verdict;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::link::DropCause;
@@ -79,7 +78,7 @@ fn the_report_holds_what_happened() {
     let RunReport { expectations, checks, outcome, history, .. } =
         run_seed_with_detail(&plan, 1, Verify::Always, ReportDetail::History, &WantedMetrics::All).unwrap();
     assert!(matches!(expectations[..], [ExpectationVerdict { standing: VerdictStatus::Held, failed: 0, .. }]));
-    assert!(checks.iter().all(|check| check.verdict == Verdict::Ok));
+    assert!(checks.iter().all(|check| check.status == quorate_harness::judge::Status::Held));
     assert_eq!((outcome.stopped, outcome.ended), (StopReason::Duration, Time(5 * SECOND)));
     assert!(outcome.faulty.is_empty() && outcome.violations.is_empty() && outcome.mismatches.is_empty());
 

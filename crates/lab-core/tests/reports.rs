@@ -2,7 +2,7 @@
 
 use crate::common::{parse_scenario, parse_valid};
 use quorate_effort::effort;
-use quorate_harness::judge::verdict::WORDING;
+use quorate_harness::judge::verdict_of;
 use quorate_run::report::text::Style;
 use quorate_run::run::{RunSummary, Verify, run_seed};
 use quorate_scenario::expect::{StoppingRule, VerdictStatus};
@@ -205,10 +205,10 @@ fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let flags = [&["protocol.primary-backup.mode=asynchronous", "expect={}"], fewer_clients].concat();
     let plan = parse_scenario(text, &flags).unwrap_or_else(|errors| panic!("{errors}"));
     let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
-    let check = |name: &str| report.checks.iter().find(|check| check.name == name).unwrap().verdict.clone();
+    let check = |name: &str| verdict_of(report.checks.of(name).unwrap());
     assert_eq!((check("linearizable").name(), check("nothing-lost").name()), ("not-judged", "not-judged"));
     let report_text = report.to_text(Style::Plain, "");
-    let not_judged = &format!("  -     nothing-lost\n          not judged: {}asynchronous mode", WORDING.unpromised);
+    let not_judged = "  -     nothing-lost\n          not judged: violated, but not promised because asynchronous mode";
     assert!(report_text.contains(not_judged), "{report_text}");
     let summary = RunSummary::of(&plan, &[report.row()], StoppingRule::FixedSample).to_json();
     let nothing_lost = summary["checks"].as_array().unwrap().iter().find(|check| check["name"] == "nothing-lost").unwrap();

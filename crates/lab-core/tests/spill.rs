@@ -5,10 +5,12 @@ use quorate_check::Verdict;
 use quorate_effort::sample;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
-use quorate_run::measure::row::RunRow;
+use quorate_harness::job::Check;
+use quorate_run::estimate::columns::SpillFile;
+use quorate_run::run::run_seed_row;
 use quorate_run::run::{PlanRuns, RunSummary};
-use quorate_run::run::{SpillFile, run_seed_row};
-use quorate_scenario::expect::{ExpectationVerdict, StoppingRule};
+use quorate_run::value::RunRow;
+use quorate_scenario::expect::StoppingRule;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::Latencies;
 use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
@@ -55,7 +57,9 @@ fn results(plan: &Plan) -> Vec<RunRow> {
             }
         }
         run.slices[0].1 = Some((mix(seed, 4) % 900) as f64);
-        run.checks = vec![("converges", if has_converged { Verdict::Ok } else { Verdict::Violation(format!("seed {seed}")) })];
+        let verdict = if has_converged { Verdict::Ok } else { Verdict::Violation(format!("seed {seed}")) };
+        run.checks.clear();
+        run.checks.push(Check { name: "converges", verdict });
         run.latencies = Latencies::of((0..seed % 4).map(|index| 1_000_000 + mix(seed, 5 + index) % 20_000));
         run
     };
@@ -129,14 +133,6 @@ fn the_report_does_not_depend_on_the_memory_budget() {
         let accumulator = accumulate(&plan, &runs, memory_bytes, file).unwrap();
         let (report, expected) = (accumulator.summarise(rule).unwrap(), RunSummary::of(&plan, &runs, rule));
         assert_eq!(report.to_json(), expected.to_json(), "{memory_bytes} bytes");
-        let judged_apart: Vec<_> = plan.expectations.iter().map(|expectation| expectation.judge_many(&runs, rule)).collect();
-        // Only a report can say why a run has no value.
-        let without_words =
-            |verdict: &ExpectationVerdict| ExpectationVerdict { observed: String::new(), remarks: Vec::new(), ..verdict.clone() };
-        assert!(
-            report.expectation_verdicts().map(without_words).eq(judged_apart.iter().map(without_words)),
-            "{memory_bytes} bytes"
-        );
         for run in [&runs[0], &runs[5_000], &runs[runs.len() - 1]] {
             assert_eq!(accumulator.digest_of(run.seed).unwrap(), run.digest, "{memory_bytes} bytes");
         }

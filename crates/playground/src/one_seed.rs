@@ -99,8 +99,8 @@ fn record(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Trace, Prob
     let selection = match request.time_range()? {
         Some((from, until)) => TraceSelection { from, until, nodes, ..TraceSelection::default() },
         None => match &scenario.steering {
-            Some(steering) => selection_around(report.whole(), nodes, Some(steering.at)),
-            None if request.part() == Some("svg") => selection_around(report.whole(), nodes, None),
+            Some(steering) => selection_around(report.whole(), &report.checks, nodes, Some(steering.at)),
+            None if request.part() == Some("svg") => selection_around(report.whole(), &report.checks, nodes, None),
             None => viewed_selection(report, nodes),
         },
     };

@@ -25,7 +25,12 @@ const TOPOLOGIES_MAX: usize = 50;
 pub fn viewed_selection(report: &RunReport<'_>, nodes: Option<NodeSet>) -> TraceSelection {
     let outcome = report.whole();
     let first = violation_places(report).first().map(|place| place.at);
-    selection_around(outcome, nodes, first.filter(|at| shown_violation(outcome).is_none() && *at < outcome.ended))
+    selection_around(
+        outcome,
+        &report.checks,
+        nodes,
+        first.filter(|at| shown_violation(outcome, &report.checks).is_none() && *at < outcome.ended),
+    )
 }
 
 /// The viewer's data, with the topology, the transport, and the roles and violations that only the report knows.

@@ -11,7 +11,7 @@ use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Time, Timer, TimerSlot, Wire,
 };
-use quorate_harness::check_info::CheckInfo;
+use quorate_harness::check_info::{CheckInfo, CheckKind};
 use std::fmt;
 use std::rc::Rc;
 
@@ -258,16 +258,20 @@ impl Fact for NodeFact {
 pub(crate) const WELL_FORMED: CheckInfo = CheckInfo::new(
     "well-formed",
     "every line of standard output is a message, and every reply has the form that its request asks for",
-);
+)
+.of_kind(CheckKind::Conduct);
 pub(crate) const INITIALISES: CheckInfo =
-    CheckInfo::new("initialises", "every node answers init, and topology, within 10 s of its start");
-pub(crate) const KEEPS_RUNNING: CheckInfo = CheckInfo::new("keeps-running", "no program ends by itself");
+    CheckInfo::new("initialises", "every node answers init, and topology, within 10 s of its start").of_kind(CheckKind::Conduct);
+pub(crate) const KEEPS_RUNNING: CheckInfo =
+    CheckInfo::new("keeps-running", "no program ends by itself").of_kind(CheckKind::Conduct);
 pub const YIELDS: CheckInfo = CheckInfo::new(
     quorate_harness::hosted::YIELDS,
     "no node computes for longer than compute-limit without reading, writing or waiting",
-);
+)
+.of_kind(CheckKind::Conduct);
 pub(crate) const NO_FLOOD: CheckInfo =
-    CheckInfo::new("no-flood", "no node writes more than lines-per-second, or falls far behind with its input");
+    CheckInfo::new("no-flood", "no node writes more than lines-per-second, or falls far behind with its input")
+        .of_kind(CheckKind::Conduct);
 
 /// The rules for every program. The first violation ends the run.
 pub(crate) const CONDUCT: [&str; 5] = [WELL_FORMED.name, INITIALISES.name, KEEPS_RUNNING.name, YIELDS.name, NO_FLOOD.name];

@@ -27,7 +27,7 @@ use quorate_engine::{Fact, NodeId};
 use quorate_harness::check_info::{CheckInfo, concat_arrays};
 use quorate_harness::history::history;
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD, leader_quorum_named};
-use quorate_harness::job::{Job, JobError, Report, ReportDetail};
+use quorate_harness::job::{Findings, Job, JobError, Report, ReportDetail};
 use quorate_harness::judge::{DeclaredChecks, Finding, IntoFinding, apply_rules};
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::Protocol;
@@ -274,7 +274,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         None => (name, if name == INITIALISES.name { readiness.clone().into_finding() } else { Finding::default() }),
     };
     let history = has_history.then(|| drained_history.unwrap_or(history));
-    let mut report = Report { outcome, checks: Vec::new(), metrics, evidence, history, paused: None };
+    let mut report = Report { outcome, checks: Findings::default(), metrics, evidence, history, paused: None };
     report.judge_all(CONDUCT.map(judge_conduct).map(|(name, finding)| (name, finding.with_cases(job.setup.nodes as usize))));
     // A scenario with tests needs no workload.
     if state.tests.is_empty() || (0..job.setup.nodes).any(|node| options.has_command(NodeId(node))) {

@@ -193,7 +193,7 @@ impl Description {
                     false => format!("guarantees names {name:?}, but the checks of this object are: {names}"),
                 }
             })?;
-            Ok(CheckInfo::new(check.name, check.summary))
+            Ok(quorate_harness::judge::info_of_history_check(check))
         };
         let mut names =
             self.guarantees.as_ref().map_or_else(|| usual.to_vec(), |names| names.iter().map(String::as_str).collect());
@@ -253,7 +253,7 @@ impl Description {
                     (_, "bytes") => MetricInfo::bytes,
                     _ => MetricInfo::number,
                 };
-                declare(intern(&format!("{name}{suffix}")), intern(&format!("{help} ({statistic})")))
+                declare(intern(&format!("{name}{suffix}")), intern(&format!("{help} ({statistic})"))).observed()
             })
         };
         self.metrics.iter().map(statistics).collect()

@@ -247,7 +247,7 @@ fn judge_properties(run: &RunView<'_, Node>, report: &mut Report) {
     report.outcome.ended = failure.at + 1;
     report.outcome.convergence.replicated = false;
     report.outcome.messages_to_convergence = None;
-    let checks: Vec<&str> = report.checks.iter().map(|check| check.name).filter(|name| !is_conduct(name)).collect();
+    let checks: Vec<&str> = report.checks.iter().map(|finding| finding.check).filter(|name| !is_conduct(name)).collect();
     for check in checks {
         let is_kept = |finding: &Finding| finding.is_refuted() && class.searched.contains(&check);
         report.revise(

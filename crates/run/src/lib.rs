@@ -4,8 +4,19 @@
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 
-// Layer: one run and many runs
-pub mod measure;
+// Layer: the values, findings and notes of one run
+pub mod value;
+
+// Layer: how results store them
+pub mod stored;
+
+// Layer: the statistics of many runs
+pub mod estimate;
+
+// Layer: the verdicts on many runs
+pub mod judge;
+
+// Layer: running a plan
 pub mod run;
 pub mod schedule;
 

@@ -4,13 +4,12 @@
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 
+pub use quorate_metrics as metrics;
+
 // Layer: units and numbers
 pub mod arithmetic;
 pub mod escape;
-pub mod metrics;
 pub mod numbers;
-pub mod omissions;
-pub mod reading;
 pub mod statistics;
 pub mod suggest;
 pub mod units;

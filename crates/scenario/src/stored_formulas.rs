@@ -3,8 +3,10 @@
 use crate::arithmetic::{Binary, Comparator, Dimension, Node, Number, Origin, Rational, Unary};
 use crate::expect::relative::CASE;
 use crate::expect::{Aggregate, DerivedMetric, Formula, MetricRef, NamedMeasure, RelativeBound, Rule, Statistic, Term};
+use crate::metrics::stored::{StoredMeaning, meaning_of};
 use crate::metrics::{parse_unit, unit_name};
 use crate::statistics::LatencyScope;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// The stored name of each variant.
@@ -109,7 +111,7 @@ fn store_term(term: &Term, derived: &[DerivedMetric]) -> Value {
     match term {
         Term::Metric(metric) => {
             let definition = derived.iter().find(|known| known.metric == *metric).map(|known| known.formula.to_stored(&[]));
-            json!({ "metric": &*metric.name, "unit": unit_name(metric.unit), "definition": definition })
+            json!({ "metric": &*metric.name, "unit": unit_name(metric.unit), "meaning": StoredMeaning::from(metric.meaning), "definition": definition })
         }
         Term::OverRuns(aggregate, formula) => {
             let mut stored = match aggregate {
@@ -128,7 +130,8 @@ fn store_term(term: &Term, derived: &[DerivedMetric]) -> Value {
 fn load_term(stored: &Value) -> Option<Term> {
     if let Some(name) = stored["metric"].as_str() {
         if stored["definition"].is_null() {
-            return Some(Term::Metric(MetricRef::stored(name, parse_unit(stored["unit"].as_str()?)?)));
+            let meaning = meaning_of(name, Deserialize::deserialize(&stored["meaning"]).ok()?);
+            return Some(Term::Metric(MetricRef::stored(name, parse_unit(stored["unit"].as_str()?)?, meaning)));
         }
         let formula = Formula::from_stored(&stored["definition"])?;
         let named = NamedMeasure { name: name.to_string(), text: formula.text.clone(), formula };

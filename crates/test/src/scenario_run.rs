@@ -1,8 +1,8 @@
 //! The measurements of one run, for `cargo test` tests of a protocol.
 
 use quorate_engine::panics::NO_PANICS;
-use quorate_run::measure::RunRow;
 use quorate_run::run::RunFailure;
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::{RunResults, VerdictStatus};
 use quorate_scenario::suggest::did_you_mean;
 
@@ -18,7 +18,7 @@ impl ScenarioRun {
     #[doc(hidden)]
     pub fn new(result: RunRow) -> Result<ScenarioRun, RunFailure> {
         match result.check(NO_PANICS) {
-            Some(verdict) => Err(RunFailure { is_panic: true, ..RunFailure::new("", verdict.evidence()) }),
+            Some(finding) => Err(RunFailure { is_panic: true, ..RunFailure::new("", &finding.evidence) }),
             None => Ok(ScenarioRun { result }),
         }
     }

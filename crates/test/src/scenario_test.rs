@@ -3,10 +3,10 @@
 use crate::ScenarioRun;
 use crate::loading::load;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_run::measure::row::RunRow;
 use quorate_run::report::cases::Case;
 use quorate_run::run::reservations::reservations;
 use quorate_run::run::{RunFailure, RunSummary, StoppingTest, run_seed_row, simulate};
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;

@@ -8,7 +8,6 @@ use crate::script::{fault_at, job, operation_at, single_node};
 use crate::suite::set_existing;
 use crate::worlds::{FAULTY_WORLDS, World};
 use crate::{Suite, effort, is_thorough, sample, scenarios};
-use quorate_check::Verdict;
 use quorate_engine::NodeSet;
 use quorate_engine::exploration::SearchBounds;
 use quorate_engine::explore::SearchResult;
@@ -16,12 +15,11 @@ use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_harness::job::{ClientOperation, Job, JobError, Report};
-use quorate_harness::judge::{Status, finding_of};
+use quorate_harness::judge::Status;
 use quorate_harness::mistakes::{SharedTest, Variant};
 use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::Protocol;
 use quorate_run::run::{Verify, run_seed};
-use quorate_scenario::expect::RunResults;
 use quorate_scenario::expect::declared_names::unknown_names;
 use std::iter::once_with;
 
@@ -36,17 +34,16 @@ fn assert_report_is_correct(suite: &Suite, protocol: &Protocol, world: World, se
     for check in &report.checks {
         // With its default options, a protocol must pass every check, except checks that need other options, a fault-free
         // world or a rare event. In the remaining cases a check may also be "not-judged".
-        let may_not_apply = suite.is_conditional(check.name) || finding_of(check, &report.outcome).status == Status::NothingSeen;
+        let may_not_apply = suite.is_conditional(check.check) || check.status == Status::NothingSeen;
         let must_pass = *options == suite.default_options(protocol) && !may_not_apply;
-        let must_be_ok = must_pass || !matches!(check.verdict, Verdict::NotJudged(_));
         // Other options may put a deadline that the protocol states beyond the end of the run.
-        if !must_pass && report.finding(check.name).is_some_and(|finding| finding.has_time_left) {
+        if !must_pass && check.has_time_left {
             continue;
         }
-        let expected = if must_be_ok { "ok" } else { "not-judged" };
-        assert_eq!(check.verdict.name(), expected, "{case} seed {seed}: {}: {}", check.name, check.verdict.evidence());
+        let is_excused = !must_pass && !check.status.is_judged();
+        assert!(check.status == Status::Held || is_excused, "{case} seed {seed}: {check:?}");
     }
-    let reported: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
+    let reported: Vec<&str> = report.checks.iter().map(|finding| finding.check).collect();
     for check in protocol.checks {
         assert!(reported.contains(&check.name), "{case} declares the check {}, but reports only {reported:?}", check.name);
     }
@@ -88,18 +85,19 @@ fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> Vec<(World, u64)> {
 
 pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
     for protocol in sample(1, suite.family.protocols) {
-        let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
+        let passed_checks = |report: Report| {
+            Vec::from_iter(report.checks.iter().filter(|finding| finding.status == Status::Held).map(|finding| finding.check))
+        };
         let run_in_worlds =
             |options| [World::Partition, World::FaultFree].map(|world| world.run_with_costs(protocol, 1, &options));
         let reports = suite.option_variations(protocol).into_iter().flat_map(run_in_worlds);
         // A statistical check needs the hundreds of operations of this world.
         let reports = reports.chain(once_with(|| World::Crashes.run(protocol, 1, &suite.default_options(protocol), "right")));
-        let passed_check_names: Vec<&str> =
-            reports.take(effort(1, usize::MAX)).flat_map(passed_checks).map(|check| check.name).collect();
+        let passed_check_names: Vec<&str> = reports.take(effort(1, usize::MAX)).flat_map(passed_checks).collect();
         // Only a scenario may bring about the rare event that a check judges, such as a change of members.
         let passes_in_scenario = |check: &str, name: &str| {
             let plan = scenarios::load(suite.family, name, &[]);
-            run_seed(&plan, plan.seed, Verify::IfExpected).is_ok_and(|report| report.check(check) == Some(&Verdict::Ok))
+            run_seed(&plan, plan.seed, Verify::IfExpected).is_ok_and(|report| report.checks.has(check, Status::Held))
         };
         for check in sample(1, protocol.checks.iter().chain(protocol.cost_checks)) {
             let mut names = protocol.scenarios.iter().filter(|name| !suite.slow_scenarios.contains(name));
@@ -168,8 +166,7 @@ pub fn planted_variants_are_caught(suite: &Suite) {
             // Alternates between the worlds, because most variants are caught with one of the first seeds.
             let first_catch = (0..SEED_COUNT).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed))).find(|&(world, seed)| {
                 let report = world.run(protocol, seed, &options, variant.name);
-                let check = report.checks.iter().find(|check| check.name == variant.caught_by);
-                check.expect("the report must contain the check").verdict.name() == "violation"
+                report.checks.of(variant.caught_by).expect("the report must contain the check").is_violated()
             });
             let case = format!("{} of {}", variant.name, protocol.name);
             match first_catch {
@@ -190,10 +187,8 @@ pub fn assert_mistakes_violate(suite: &Suite, check: &str, mistakes: &[(&str, &s
         let protocol = suite.protocol_named(name);
         let options = suite.default_options(protocol);
         let mut runs = (0..3).flat_map(|seed| FAULTY_WORLDS.map(|world| (world, seed)));
-        let is_caught = runs.any(|(world, seed)| {
-            let checks = world.run(protocol, seed, &options, variant).checks;
-            checks.iter().any(|result| result.name == check && matches!(result.verdict, Verdict::Violation(_)))
-        });
+        let is_caught =
+            runs.any(|(world, seed)| world.run(protocol, seed, &options, variant).checks.has(check, Status::Violated));
         assert!(is_caught, "{variant} of {name} does not violate {check}");
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::golden::{assert_golden, is_blessing};
 use crate::{Suite, is_thorough, sample, scenarios};
-use quorate_check::Verdict;
+use quorate_harness::judge::Status;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::registry::{Family, Protocol};
 use quorate_run::run::{Verify, run_seed};
@@ -50,7 +50,7 @@ pub fn assert_swarms_violate(suite: &Suite, cases: &[(&str, &str, &str)]) {
         let plan = scenarios::load(suite.family, &file, &[format!("variant={variant}")]);
         let is_caught = (1..=100).any(|seed| {
             let report = run_seed(&plan, seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{file}: {failure}"));
-            report.checks.iter().any(|found| found.name == *check && matches!(found.verdict, Verdict::Violation(_)))
+            report.checks.has(check, Status::Violated)
         });
         assert!(is_caught, "{check} misses {variant}");
     }
@@ -91,10 +91,7 @@ impl PlantedMistake {
         let seed = seeds.find(|seed| {
             let report = run_seed(&plan, *seed, Verify::IfExpected).unwrap_or_else(|failure| panic!("{file}: {failure}"));
             let mut expectations = plan.expectations.iter().zip(&report.expectations);
-            report
-                .checks
-                .iter()
-                .any(|check| check.name == self.variant.caught_by && matches!(check.verdict, Verdict::Violation(_)))
+            report.checks.has(self.variant.caught_by, Status::Violated)
                 || expectations.any(|(expected, verdict)| expected.text.starts_with(self.variant.caught_by) && verdict.failed > 0)
         })?;
         Some(format!("{protocol}\t{variant}\t{scenario}\t{seed}\t{}\n", if is_own { "yes" } else { "no" }))

@@ -7,8 +7,9 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::job::{Check, ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
-use quorate_harness::judge::{NOTHING_LEFT_OVER, Status, finding_of};
+use quorate_harness::job::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
+use quorate_harness::judge::{Finding, verdict_of};
+use quorate_harness::judge::{NOTHING_LEFT_OVER, Status};
 use quorate_harness::options::{OptionValue, Values};
 use std::ops::Range;
 
@@ -115,30 +116,27 @@ pub fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Se
 }
 
 /// A script ends at a fixed time, and only `quorate-run` tells a leftover from work that is under way.
-fn decided_checks(report: &Report) -> impl Iterator<Item = &Check> {
-    report.checks.iter().filter(|check| check.name != NOTHING_LEFT_OVER.name)
+fn decided_checks(report: &Report) -> impl Iterator<Item = &Finding> {
+    report.checks.iter().filter(|finding| finding.check != NOTHING_LEFT_OVER.name)
 }
 
 /// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".
 #[track_caller]
 pub fn assert_passed(report: &Report, case: impl std::fmt::Display) {
-    let status = |check| finding_of(check, &report.outcome).status;
-    assert!(report.checks.iter().any(|check| status(check) == Status::Held), "{case}: no check saw anything");
-    for check in decided_checks(report).filter(|check| status(check) != Status::NothingSeen) {
-        assert_eq!(check.verdict.name(), "ok", "{case}: {}: {}", check.name, check.verdict.evidence());
+    assert!(report.checks.iter().any(|finding| finding.status == Status::Held), "{case}: no check saw anything");
+    for finding in decided_checks(report) {
+        assert!(matches!(finding.status, Status::Held | Status::NothingSeen), "{case}: {finding:?}");
     }
 }
 
 pub fn assert_no_violation(report: &Report) {
-    for check in decided_checks(report) {
-        assert_ne!(check.verdict.name(), "violation", "{}: {}", check.name, check.verdict.evidence());
-    }
+    decided_checks(report).for_each(|finding| assert!(!finding.is_violated(), "{finding:?}"));
 }
 
 /// Formats the result of a check as `VERDICT: EVIDENCE`.
 pub fn verdict(report: &Report, check: &str) -> String {
-    let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
-    format!("{}: {}", check.verdict.name(), check.verdict.evidence())
+    let verdict = verdict_of(report.checks.of(check).expect("the report must contain the check"));
+    format!("{}: {}", verdict.name(), verdict.evidence())
 }
 
 /// The finding of a check as `status: reason: evidence`, without the words that its verdict adds.

@@ -7,10 +7,9 @@ use crate::program::{has_programs, is_logged_line, replica_count};
 use crate::states::{count_states, is_status_change};
 use crate::{LEMMAS, recorded_period};
 use quorate_engine::Violation;
-use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::Fault;
-use quorate_engine::finding::Status;
+use quorate_engine::finding::Finding;
 use quorate_engine::link::DropCause;
 use quorate_engine::message::MessagePurpose;
 use quorate_engine::outcome::Outcome;
@@ -31,26 +30,27 @@ const MILESTONES_MAX: usize = 16;
 
 /// Selects what to record of a run for a diagram or page: everything if it fits, otherwise an interval around the violation, the
 /// first fault or the first operation.
-pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelection {
-    selection_around(outcome, nodes, None)
+pub fn selection_for(outcome: &Outcome, findings: &[Finding], nodes: Option<NodeSet>) -> TraceSelection {
+    selection_around(outcome, findings, nodes, None)
 }
 
 /// The recorded violation that pictures show. A message that left too early may long precede the harm, which reports name first.
-pub fn shown_violation(outcome: &Outcome) -> Option<&Violation> {
-    let has_harm = outcome.findings.iter().any(|finding| finding.status == Status::Violated && finding.check != LEMMAS);
+pub fn shown_violation<'o>(outcome: &'o Outcome, findings: &[Finding]) -> Option<&'o Violation> {
+    let has_harm = findings.iter().any(|finding| finding.is_violated() && finding.check != LEMMAS);
     let violations = outcome.violations.iter().filter(|violation| violation.broken.property != LEMMAS || !has_harm);
-    violations.min_by_key(|violation| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&violation.broken.property))
+    let rank_of = |check| findings.iter().find(|finding| finding.check == check).map_or(0, |finding| finding.kind.rank());
+    violations.min_by_key(|violation| rank_of(violation.broken.property))
 }
 
 /// Like [`selection_for`], but an interval includes `focus`.
-pub fn selection_around(outcome: &Outcome, nodes: Option<NodeSet>, focus: Option<Time>) -> TraceSelection {
+pub fn selection_around(outcome: &Outcome, findings: &[Finding], nodes: Option<NodeSet>, focus: Option<Time>) -> TraceSelection {
     let whole_run = TraceSelection { nodes, ..TraceSelection::default() };
     // Each engine event causes a few trace events, such as a send and a receive.
     let events_max = EVENTS_MAX as u64 / 5;
     if outcome.events <= events_max {
         return whole_run;
     }
-    let violation = shown_violation(outcome).map(|violation| violation.at);
+    let violation = shown_violation(outcome, findings).map(|violation| violation.at);
     let first_fault = outcome.strikes.iter().filter_map(|strike| strike.first).min();
     let first_operation = outcome.operations.iter().filter_map(|operation| operation.invoked()).min();
     // Estimate how much time fits into the trace, assuming a constant event rate.

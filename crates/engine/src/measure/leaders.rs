@@ -27,6 +27,8 @@ pub struct LeaderlessTime {
     /// The longest gap. The wait for the first leader counts as a gap.
     pub longest: Nanos,
     pub total: Nanos,
+    /// The last gap, which may be open.
+    pub last: Nanos,
     /// The time from the last loss of a leader to its replacement. 0 if none was lost; `None` if the run ends leaderless.
     pub recovery: Option<Nanos>,
 }
@@ -151,7 +153,12 @@ impl LeaderTracker {
             Some(loss) => loss.until.map(|until| until.since(loss.from)),
             None => self.available_from.map(|_| 0),
         };
-        LeaderlessTime { longest: gaps().max().unwrap_or(0), total: gaps().sum(), recovery }
+        LeaderlessTime {
+            longest: gaps().max().unwrap_or(0),
+            total: gaps().sum(),
+            last: gaps().next_back().unwrap_or(0),
+            recovery,
+        }
     }
 }
 
@@ -176,6 +183,7 @@ mod tests {
             let instants_between_leaders = first.zip(last).map_or(&[][..], |(first, last)| &availability[first..=last]);
             let last_gap = instants_between_leaders.split(|is_up| *is_up).rfind(|gap| !gap.is_empty()).map_or(0, <[bool]>::len);
             let expected = LeaderlessTime {
+                last: gaps.last().map_or(0, |gap| gap.len() as u64),
                 longest: gaps.iter().map(|gap| gap.len() as u64).max().unwrap_or(0),
                 total: gaps.iter().map(|gap| gap.len() as u64).sum(),
                 recovery: availability[19].then_some(last_gap as u64),

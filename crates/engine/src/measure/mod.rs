@@ -7,7 +7,7 @@ pub mod headlines;
 pub mod leaders;
 pub mod ledger;
 pub mod monitoring;
-pub mod omissions;
+pub mod notes;
 pub mod outcome;
 pub mod periods;
 pub mod retries;

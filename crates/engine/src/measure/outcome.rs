@@ -26,7 +26,7 @@ use crate::measure::headlines::Headlines;
 use crate::measure::leaders::LeaderlessTime;
 use crate::measure::ledger::Ledger;
 use crate::measure::monitoring::Sample;
-use crate::measure::omissions::Omission;
+use crate::measure::notes::Note;
 use crate::measure::retries::RetryCounts;
 use crate::measure::rivals::ContestedAnswer;
 use crate::measure::storm::Storm;
@@ -89,8 +89,6 @@ pub struct Outcome {
     pub mismatches: Vec<DigestMismatch>,
     /// The outcomes of all random draws, if [`crate::setup::Setup::records`] is set.
     pub record: Option<Box<Record>>,
-    /// The results of the checks. Empty until the run is judged.
-    pub findings: Vec<Finding>,
     /// The number of cases that each expected check of cost has judged, or why it had none.
     pub cost_cases: Vec<Finding>,
     pub(crate) faults: FaultTimeline,
@@ -156,7 +154,7 @@ pub struct Outcome {
     /// For each response that a retry has led to: the length of its chain, with the messages before the retry.
     pub(crate) retried_delays: ChunkMap<OpId, u16>,
     /// What the protocol says about the values of metrics, by their names.
-    pub omissions: Vec<(&'static str, Omission)>,
+    pub notes: Vec<(&'static str, Note)>,
     /// An option that has bounded the latency although few requests waited for it, and the words for how.
     pub bounding_option: Option<(&'static str, &'static str)>,
     /// Whether the recorded script passed [its limit](crate::setup::Settings::script_bytes_max), and was discarded.

@@ -1,9 +1,10 @@
-//! The result of a check, as data. The engine only carries findings: `quorate_harness::judge` makes them, and turns them into text.
+//! The result of a check, as data. `quorate_harness::judge` makes findings, and turns them into text.
 
 #![warn(missing_docs)]
 
 use crate::base::id::{NodeId, OpId};
 use crate::base::time::Time;
+use crate::protocol::rules::CheckKind;
 
 /// What a check concluded.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -29,6 +30,16 @@ pub enum Status {
 }
 
 impl Status {
+    /// Whether the check has a verdict in this run: it held, was violated, or tried in vain to decide.
+    pub fn is_judged(self) -> bool {
+        matches!(self, Status::Held | Status::Violated) || self.is_undecided()
+    }
+
+    /// Whether the check applies to the run, but neither held nor was violated.
+    pub fn is_undecided(self) -> bool {
+        matches!(self, Status::Undecided | Status::TooShort)
+    }
+
     /// The name in JSON reports.
     pub fn name(self) -> &'static str {
         match self {
@@ -50,6 +61,8 @@ impl Status {
 pub struct Finding {
     /// The name of the check.
     pub check: &'static str,
+    /// The declared kind of the check.
+    pub kind: CheckKind,
     /// The conclusion.
     pub status: Status,
     /// What the check saw, if it contradicts the property.
@@ -68,8 +81,6 @@ pub struct Finding {
     pub cases: Option<u64>,
     /// Whether the run is too short because a deadline that the protocol states has not passed.
     pub has_time_left: bool,
-    /// Whether the check stated this finding itself. Otherwise it gave only a verdict, which does not say if it is about liveness.
-    pub is_stated: bool,
     /// The violation fails the run only because the scenario expects the check: it is not promised, or a fault prevents progress.
     pub is_excused: bool,
     /// The run is too short, and a longer one decides the check only if the clients stop before its end.
@@ -172,6 +183,11 @@ impl Finding {
     #[must_use]
     pub fn or_else(self, further_test: impl FnOnce() -> Finding) -> Finding {
         if self.status == Status::Held { further_test() } else { self }
+    }
+
+    /// Whether the status is [`Status::Violated`].
+    pub fn is_violated(&self) -> bool {
+        self.status == Status::Violated
     }
 
     /// Whether the check saw evidence against the property, and nothing has excused it.

@@ -14,12 +14,48 @@ pub struct CheckInfo {
     pub name: &'static str,
     /// The property that the check verifies.
     pub summary: &'static str,
+    /// What a violation means.
+    pub kind: CheckKind,
+}
+
+/// What the violation of a check means.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum CheckKind {
+    /// Each finding says whether it is about liveness. A longer run may undo a violation that no monitor has seen.
+    #[default]
+    General,
+    /// No later event undoes a violation.
+    Safety,
+    /// The check is about service in time, which no protocol promises.
+    Progress,
+    /// A violation is waste, and no harm.
+    Cost,
+    /// The check is about the user's code itself, and a violation ends the run.
+    Conduct,
+    /// A violation is a step that leads to harm. Reports list it after the harm.
+    Action,
+    /// The protocol gave only a verdict, which does not say whether it is about liveness.
+    Unstated,
+}
+
+impl CheckKind {
+    /// Reports list checks in ascending order of rank.
+    pub fn rank(self) -> u8 {
+        u8::from(self == CheckKind::Action)
+    }
 }
 
 impl CheckInfo {
     /// Declares a check. `summary` states the property, such as `no id is issued twice`.
     pub const fn new(name: &'static str, summary: &'static str) -> CheckInfo {
-        CheckInfo { name, summary }
+        CheckInfo { name, summary, kind: CheckKind::General }
+    }
+
+    /// The same check with another kind.
+    #[must_use]
+    pub const fn of_kind(self, kind: CheckKind) -> CheckInfo {
+        CheckInfo { kind, ..self }
     }
 }
 

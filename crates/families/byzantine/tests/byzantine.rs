@@ -7,6 +7,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Setup};
 use quorate_engine::time::MILLISECOND;
+use quorate_harness::judge::verdict_of;
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, with_disks, write_at};
 
 const LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
@@ -20,7 +21,7 @@ fn build_setup(node_count: u32, duration_sec: u64, faults: &[(u64, Fault)]) -> S
 /// The verdict of the `termination` check for a run with a single write at 1 s.
 fn termination_verdict(setup: &Setup) -> &'static str {
     let report = SUITE.run_protocol("pbft", &[], setup, &[write_at(1_000, ToNode(0), Key(0))]);
-    report.checks.iter().find(|check| check.name == "termination").expect("the check must be reported").verdict.name()
+    verdict_of(report.checks.of("termination").expect("the check must be reported")).name()
 }
 
 /// The primary proposes a write that only node 1 sees, loses its log, and assigns the same sequence number to a second write.

@@ -92,7 +92,7 @@ fn a_read_after_the_alarm_waits_for_a_write_that_was_stamped_in_the_future() {
         let mut report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
         let stamps = finding(&report, "stamps-bound-time");
         assert!(stamps.starts_with("unpromised: ") && stamps.contains("off by 5s"), "{stamps}");
-        report.checks.retain(|check| check.name != "stamps-bound-time");
+        report.checks.retain(|finding| finding.check != "stamps-bound-time");
         assert_passed(&report, reaction);
         assert_eq!(report.outcome.operations[1].completed().unwrap().0 / MILLISECOND, 5_410, "{reaction}");
     }

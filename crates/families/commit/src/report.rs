@@ -10,7 +10,7 @@ use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
 use quorate::liveness::count_unanswered;
 use quorate::measurements::limits::{after_last_fault, chain_length};
-use quorate::measurements::measured::omitting;
+use quorate::measurements::measured::noting;
 use quorate::measurements::units::without_repairs;
 use quorate::measurements::{mean_of, metrics_as_json, ratio};
 use quorate::metric_info::Nature;
@@ -254,7 +254,7 @@ fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs,
     let mean_delays = |commit: bool, start_depth: fn(&Timeline) -> Option<u16>| {
         let transactions = timelines().filter(move |timeline| timeline.is_committed == Some(commit));
         let delays = transactions.filter_map(|timeline| Some(timeline.ended?.1.saturating_sub(start_depth(timeline)?)));
-        chain_length(omitting(mean_of(delays), None), &report.outcome)
+        chain_length(noting(mean_of(delays), None), &report.outcome)
     };
     let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
     let span = |timeline: &Timeline| {

@@ -1,6 +1,8 @@
 //! Tests the closed forms, the options that keep a run near them, and when checks of cost are judged.
 
 use crate::SUITE;
+use quorate_harness::judge::describe;
+use quorate_harness::judge::verdict_of;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::{RunResults, VerdictStatus};
 use quorate_testkit::sample;
@@ -118,7 +120,7 @@ fn waste_fails_only_a_run_that_expects_its_check() {
         let plan = parse(&SUITE, &text);
         let report = run_seed(&plan, 1, Verify::IfExpected).expect("the scenario is valid");
         assert_eq!(
-            (report.verdict, report.check("no-extra-syncs").map(quorate_check::Verdict::name)),
+            (report.verdict, report.check("no-extra-syncs").map(|finding| verdict_of(finding).name())),
             (verdict, syncs),
             "{expectation}"
         );
@@ -140,7 +142,7 @@ fn a_check_of_cost_gives_its_reason_first() {
         );
         let plan = parse(&SUITE, &text);
         let report = run_seed(&plan, 1, Verify::IfExpected).expect("the scenario is valid");
-        let evidence = report.check(check).expect("the check is expected").evidence();
+        let evidence = describe(report.check(check).expect("the check is expected"));
         assert!(evidence.contains(reason), "{evidence}");
     }
 }

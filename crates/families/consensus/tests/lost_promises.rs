@@ -39,8 +39,8 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
             let report = run_with_damaged_disk(protocol, seed, disk_fault, extra_restarts);
             let case = format!("{protocol}, {disk_fault:?}, {extra_restarts} extra restarts, seed {seed}");
             // The run cannot converge, because the only node that still holds the acknowledged writes is down.
-            for check in report.checks.iter().filter(|check| check.name != "converges") {
-                assert_ne!(check.verdict.name(), "violation", "{case}: {}: {}", check.name, check.verdict.evidence());
+            for finding in report.checks.iter().filter(|finding| finding.check != "converges") {
+                assert!(!finding.is_violated(), "{case}: {finding:?}");
             }
             let statuses = statuses(&report);
             assert_eq!(statuses[..3], [OperationStatus::Ok; 3], "{case}");

@@ -29,8 +29,8 @@ fn successes(protocol: &str, options: &Overrides, faults: Vec<ScheduledFault>, w
     setup.settings.first_leader = (protocol == "multi-paxos").then_some(NodeId(0));
     let operation = |(key, &(at_ms, is_write))| if is_write { write_at } else { read_at }(at_ms, ToNode(0), Key(key));
     let report = SUITE.run_protocol(protocol, options, &setup, &(0..).zip(workload).map(operation).collect::<Vec<_>>());
-    for check in report.checks.iter().filter(|check| check.name != "converges") {
-        assert_ne!(check.verdict.name(), "violation", "{options:?}: {}: {}", check.name, check.verdict.evidence());
+    for finding in report.checks.iter().filter(|finding| finding.check != "converges") {
+        assert!(!finding.is_violated(), "{options:?}: {finding:?}");
     }
     statuses(&report).into_iter().map(|status| status == OperationStatus::Ok).collect()
 }

@@ -108,8 +108,10 @@ fn measure(run: &RunView<'_, Replica>, report: &Report, state_sizes: &[u64], los
 fn measure_counter(run: &RunView<'_, Replica>, report: &Report) -> MetricSet {
     /// amount lost: the sum of all acknowledged updates minus the final value at the first live replica
     #[harm]
+    #[signed]
     number!("crdt.missing", loss(lost_amount(run, report), &report.outcome));
     /// lowest global value of the counter, including its initial value; a negative value is an overdraft
+    #[signed]
     number!("crdt.least_sum", (run.options.initial_sum() + run.monitor.minimum_sum) as f64);
 }
 

@@ -7,11 +7,11 @@ use super::timeline::{self, Election, Overlap, Status, Timeline};
 use quorate::job::{Job, ReportDetail};
 use quorate::judge::overdue;
 use quorate::measurements::limits::since_last_fault;
-use quorate::measurements::measured::omitting;
+use quorate::measurements::measured::noting;
 use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::omissions::{Limit, Omission};
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -115,11 +115,13 @@ fn measure(outcome: &Outcome, timeline: &Timeline) -> MetricSet {
     let was_cut_off = outcome.leaderless.total > timeline.leaderless_time + timeline.leaderless_time / 100;
     /// Total time with two or more running leaders; an instant in which one of them answers counts as 1 ns
     #[harm]
+    #[total]
     seconds!("election.overlap", seconds(overlaps.iter().map(|overlap| overlap.until - overlap.from).sum()));
     /// Total time without a running leader, including startup
+    #[total]
     seconds!(
         "election.leaderless",
-        omitting(seconds(timeline.leaderless_time), was_cut_off.then_some(Omission::Limit(Limit::CutOffLeader)))
+        noting(seconds(timeline.leaderless_time), was_cut_off.then_some(Note::of(NoteKind::CutOffLeader)))
     );
     /// Messages per successful election, excluding heartbeats and acknowledgements
     number!("election.messages", ratio(message_count, won_count as u64));

@@ -8,6 +8,7 @@ use quorate_engine::time::SECOND;
 use quorate_harness::hosted::intern;
 use quorate_harness::job::{Job, JobError, Report, ReportDetail};
 use quorate_harness::judge::Status;
+use quorate_harness::judge::describe;
 use quorate_harness::options::OptionValue;
 use quorate_testkit::effort;
 use quorate_testkit::script::{
@@ -64,8 +65,8 @@ fn assert_near(report: &Report, name: &str, expected: f64, tolerance: f64) {
     assert!((measured - expected).abs() <= tolerance, "{name} is {measured} instead of {expected}");
 }
 
-fn evidence<'a>(report: &'a Report, name: &str) -> &'a str {
-    report.checks.iter().find(|check| check.name == name).expect(name).verdict.evidence()
+fn evidence(report: &Report, name: &str) -> String {
+    describe(report.checks.of(name).expect(name))
 }
 
 fn is_unpromised(report: &Report, name: &'static str) -> bool {

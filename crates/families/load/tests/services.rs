@@ -1,5 +1,6 @@
 //! Tests each mechanism of `services` on a case whose result is known.
 
+use quorate_harness::judge::verdict_of;
 use quorate_harness::registry::Registry;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::run::{Verify, check_with_protocol, run_seed};
@@ -301,7 +302,7 @@ fn recovery_is_judged() {
         let text = scenario("-overload").replace("\"10s + outage", "\"20s + outage");
         let plan = load(&text, &format!("parameters.capacity=60 parameters.load=36 {changes}")).unwrap();
         let checks = run_seed(&plan, 1, Verify::IfExpected).unwrap().checks;
-        let verdict = &checks.iter().find(|check| check.name == "recovers").unwrap().verdict;
+        let verdict = verdict_of(checks.of("recovers").unwrap());
         assert_eq!(verdict.name(), *expected, "{changes}: {}", verdict.evidence());
     }
 }

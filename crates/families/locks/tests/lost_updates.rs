@@ -4,6 +4,7 @@ use crate::SUITE;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_harness::job::ClientOperation;
+use quorate_harness::judge::verdict_of;
 use quorate_testkit::script::{FaultFree, crash_at, fault_at, metric, operation_at, restart_at, single_node};
 
 /// Node 1 adds 1. The resource then loses that write, because recovery takes a corrupt last record for a torn one. Node 2 reads
@@ -21,7 +22,7 @@ fn a_write_that_the_next_holder_did_not_see_is_a_lost_update() {
         if metric(&report, "lock.writes") == 2.0 {
             case_count += 1;
             assert_eq!(metric(&report, "lock.lost_updates"), 1.0, "seed {seed}");
-            let verdict = |name| &report.checks.iter().find(|check| check.name == name).expect("the check is declared").verdict;
+            let verdict = |name| verdict_of(report.checks.of(name).expect("the check is declared"));
             assert_eq!(verdict("sections-apart").name(), "not-judged", "seed {seed}");
             assert_eq!(verdict("durable-promises").name(), "ok", "seed {seed}");
         }

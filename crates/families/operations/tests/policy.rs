@@ -4,6 +4,7 @@ use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_harness::job::{ClientOperation, Job, Report};
+use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue;
 use quorate_testkit::script::*;
 
@@ -52,6 +53,6 @@ fn a_node_that_ignores_a_rollback_is_caught_before_its_cache_expires() {
     let (setup, workload) = (setup_with_faults(5, Vec::new()), Vec::from_iter(reads.chain([operation_at(2_050, 0, UPDATE)])));
     let job = Job { variant: "highest-version-wins", ..job(&setup, &options, &workload) };
     let report = (SUITE.protocol_named("policy-rollout").run)(&job).expect("the job is valid");
-    let is_violated = |name| report.checks.iter().any(|check| check.name == name && check.verdict.name() == "violation");
+    let is_violated = |name| report.checks.has(name, Status::Violated);
     assert_eq!(["rollback-bounded", "newest-policy"].map(is_violated), [false, true]);
 }

@@ -229,7 +229,7 @@ pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mu
         report.revise(NO_DUPLICATION, |finding| quorate::judge::without_promise(finding, "the protocol may deliver duplicates"));
     }
     if guarantees.order == Order::Any {
-        report.checks.retain(|check| check.name != ORDERED);
+        report.checks.retain(|finding| finding.check != ORDERED);
     }
     let Some(scope) = guarantees.agreement_scope else { return };
     let mut properties = vec![Property::NoCreation, Property::Validity, Property::Agreement(scope)];

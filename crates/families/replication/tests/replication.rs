@@ -11,6 +11,7 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::job::{Report, ScheduledOperation};
+use quorate_harness::judge::verdict_of;
 use quorate_harness::options::{OptionValue, Values};
 use quorate_testkit::conformance::assert_survives_byzantine_messages;
 use quorate_testkit::script::*;
@@ -31,7 +32,7 @@ fn run(protocol: &str, setup: &Setup, options: &Values, workload: &[ScheduledOpe
     let protocol = suite_of(protocol).protocol_named(protocol);
     let mut report =
         (protocol.run)(&job(setup, options, workload)).unwrap_or_else(|error| panic!("{}: {error:?}", protocol.name));
-    report.checks.retain(|check| !SUITE.is_conditional(check.name));
+    report.checks.retain(|check| !SUITE.is_conditional(check.check));
     report
 }
 
@@ -68,7 +69,7 @@ fn costs_match_the_closed_form() {
         let setup = fault_free_setup(1, node_count);
         let mut report = run("primary-backup", &setup, &primary_backup_options(mode, failover), &workload);
         // Only synchronous mode judges this check.
-        report.checks.retain(|check| mode == "synchronous" || check.name != "handed-over");
+        report.checks.retain(|check| mode == "synchronous" || check.check != "handed-over");
         let idle_report = run("primary-backup", &setup, &primary_backup_options(mode, failover), &[]);
         // Subtract the background traffic, which a run without operations sends too.
         let sent_for_operations = |name: &str| sent_count(&report, name) - sent_count(&idle_report, name);
@@ -244,9 +245,9 @@ fn a_failover_loses_writes_only_in_asynchronous_mode() {
         let report = run("primary-backup", &setup, &primary_backup_options(mode, "view-server"), &workload);
         for check in &report.checks {
             let synchronous_only = ["linearizable", "session-guarantees", "nothing-lost", "handed-over"];
-            let is_guaranteed = mode == "synchronous" || !synchronous_only.contains(&check.name);
+            let is_guaranteed = mode == "synchronous" || !synchronous_only.contains(&check.check);
             let expected = if is_guaranteed { "ok" } else { "not-judged" };
-            assert_eq!(check.verdict.name(), expected, "{mode}: {}: {}", check.name, check.verdict.evidence());
+            assert_eq!(verdict_of(check).name(), expected, "{mode}: {check:?}");
         }
         assert_eq!(metric(&report, "replication.takeovers"), 1.0, "{mode}");
         metric(&report, "replication.lost_writes")

@@ -1,10 +1,10 @@
 //! Tests what each setting of `multi-region` costs, and that the checks see what it gives up.
 
 use crate::SUITE;
-use crate::quorum_store::unpromised_violation;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_harness::job::{Report, ScheduledOperation};
+use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue;
 use quorate_testkit::script::*;
 
@@ -22,7 +22,7 @@ fn run([merge, writes, reads]: [&'static str; 3], setup: &Setup, workload: &[Sch
 }
 
 fn gives_up(report: &Report, name: &str) -> bool {
-    report.checks.iter().any(|check| check.name == name && unpromised_violation(&check.verdict).is_some())
+    report.checks.has(name, Status::Unpromised)
 }
 
 #[test]

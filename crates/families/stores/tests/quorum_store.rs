@@ -1,7 +1,7 @@
 //! Tests that the quorum store gives what theory predicts for its options, and no more.
 
 use quorate_check::Verdict;
-use quorate_harness::judge::verdict::WORDING;
+use quorate_harness::judge::verdict_of;
 use quorate_harness::registry::Registry;
 use quorate_run::run::{RunReport, Verify, run_seed};
 use quorate_scenario::expect::RunResults;
@@ -30,13 +30,13 @@ fn run(plan: &Plan, seed: u64) -> RunReport<'_> {
 }
 
 pub(crate) fn verdict(plan: &Plan, seed: u64, check: &str) -> Verdict {
-    run(plan, seed).checks.iter().find(|other| other.name == check).unwrap().verdict.clone()
+    verdict_of(run(plan, seed).checks.of(check).unwrap())
 }
 
 /// The reason and the evidence of a violation that the protocol had not promised to avoid.
-pub(crate) fn unpromised_violation(verdict: &Verdict) -> Option<&str> {
+fn unpromised_violation(verdict: &Verdict) -> Option<&str> {
     let Verdict::NotJudged(text) = verdict else { return None };
-    text.strip_prefix(WORDING.unpromised)
+    text.strip_prefix("violated, but not promised because ")
 }
 
 fn metric(plan: &Plan, name: &str) -> f64 {

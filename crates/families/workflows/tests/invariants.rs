@@ -4,12 +4,13 @@ use crate::SUITE;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::SECOND;
 use quorate_harness::job::{ClientOperation, Job, Report};
+use quorate_harness::judge::Status;
 use quorate_harness::options::OptionValue::{Flag, Integer};
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::FAULTY_WORLDS;
 
 fn violates(report: &Report, name: &str) -> bool {
-    report.checks.iter().any(|check| check.name == name && check.verdict.name() == "violation")
+    report.checks.has(name, Status::Violated)
 }
 
 #[test]

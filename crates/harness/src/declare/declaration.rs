@@ -5,13 +5,14 @@ use crate::declare::observed::MetricList;
 use crate::declare::registry::Protocol;
 use crate::declare::run::{CONVERGES, DIGESTS_MATCH_STATES};
 use crate::declare::{configured, run};
-use crate::jobs::check_info::CheckInfo;
+use crate::jobs::check_info::{CheckInfo, CheckKind};
 use crate::jobs::job::{ClientOperation, Job, Report};
 use crate::jobs::laws::Laws;
 use crate::jobs::metric_info::{MetricInfo, ObservedMetrics};
 use crate::jobs::mistakes::Variant;
 use crate::jobs::options::{Field, OptionError, OptionRules, Options};
 use crate::judging::history::HistoryAdapter;
+use crate::judging::judge::info_of_history_check;
 use crate::judging::judge::{CasesOfChecks, CountLeftovers, NOTHING_LEFT_OVER, SESSION_GUARANTEES};
 use crate::judging::objects::Object;
 use crate::judging::parts::PartTable;
@@ -307,7 +308,7 @@ impl<D: Declaration> CheckList<D> {
         let (declared, mut joined) = (D::Actor::COST_CHECKS.checks(), ConstList::new(CheckInfo::new("", "")));
         let mut index = 0;
         while index < declared.len() {
-            joined.push(CheckInfo::new(declared[index].0.name(), declared[index].1));
+            joined.push(CheckInfo::new(declared[index].0.name(), declared[index].1).of_kind(CheckKind::Cost));
             index += 1;
         }
         joined
@@ -317,7 +318,8 @@ impl<D: Declaration> CheckList<D> {
 const fn push_action_checks<A: Actor>(list: &mut ConstList<CheckInfo>, checks: &[ActionCheck<A>]) {
     let mut index = 0;
     while index < checks.len() {
-        list.push(CheckInfo::new(checks[index].name(), checks[index].summary()));
+        let kind = if checks[index].is_invariant() { CheckKind::General } else { CheckKind::Action };
+        list.push(CheckInfo::new(checks[index].name(), checks[index].summary()).of_kind(kind));
         index += 1;
     }
 }
@@ -349,7 +351,7 @@ const fn history_check_info(name: &str, model: Model) -> CheckInfo {
                 model_index += 1;
             }
             assert!(model_index < check.models.len(), "a check in GUARANTEES does not apply to the protocol's object");
-            return CheckInfo { name: check.name, summary: check.summary };
+            return info_of_history_check(check);
         }
         index += 1;
     }

@@ -3,9 +3,9 @@
 use crate::declare::declaration::Declaration;
 use crate::jobs::job::Report;
 use crate::jobs::metric_info::{MetricInfo, ObservedMetrics};
-use crate::judging::measurements::measured::note_omission;
+use crate::judging::measurements::measured::add_notes;
+use quorate_engine::notes::Note;
 use quorate_engine::observations::Summary;
-use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND};
 
@@ -18,9 +18,9 @@ pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
         // A bound on the maximum must not hold while an older wait is under way.
         let max = max.into_iter().chain(oldest_wait(&report.outcome, metrics[0].name).map(|age| age as f64)).reduce(f64::max);
         let values = [summary.mean(), p50, p90, p99, p999, max, Some(summary.count() as f64), Some(summary.sum())];
-        let omission = unfinished_waits(&report.outcome, metrics[0].name, summary);
+        let note = unfinished_waits(&report.outcome, metrics[0].name, summary);
         for (metric, value) in metrics.iter().zip(values) {
-            note_omission(report, metric.name, omission);
+            add_notes(report, metric.name, note);
             // Protocols observe durations in ns.
             let scale = if metric.unit() == "s" { SECOND as f64 } else { 1.0 };
             report.metrics.extend(value.map(|value| (metric.name, value / scale)));
@@ -32,11 +32,11 @@ fn oldest_wait(outcome: &Outcome, name: &'static str) -> Option<Nanos> {
     outcome.observations.unfinished_waits(name).min().map(|start| outcome.end().since(start))
 }
 
-fn unfinished_waits(outcome: &Outcome, name: &'static str, finished: &Summary) -> Option<Omission> {
+fn unfinished_waits(outcome: &Outcome, name: &'static str, finished: &Summary) -> Option<Note> {
     let oldest = oldest_wait(outcome, name)?;
     let count = outcome.observations.unfinished_waits(name).count() as u64;
     let longest_finished = finished.quantile(1_000).unwrap_or(0.0) as Nanos;
-    Omission::of_waits(count, count + finished.count(), oldest, longest_finished)
+    Note::of_waits(count, count + finished.count(), oldest, longest_finished)
 }
 
 /// Concatenates a protocol's metrics at compile time: those of its report, then the observed ones.

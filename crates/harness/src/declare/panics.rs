@@ -1,10 +1,12 @@
 //! Judges a run in which the protocol has panicked.
 
 use crate::declare::run::DIGESTS_MATCH_STATES;
-use crate::jobs::check_info::CheckInfo;
+use crate::jobs::check_info::{CheckInfo, CheckKind};
 use crate::jobs::job::{Job, Report};
 use crate::judging::judge::{Finding, monitored};
 use quorate_engine::panics::NO_PANICS;
+
+const PANICS: CheckInfo = CheckInfo::new(NO_PANICS, "no handler or check panics").of_kind(CheckKind::Conduct);
 
 const FALSIFYING_NOTE: &str = "byzantine nodes of this scenario falsify their messages, and a protocol that trusts a false field can \
     panic. If it must tolerate liars, validate the field; otherwise choose another behaviour than falsifying";
@@ -17,17 +19,14 @@ pub(super) fn judge(job: &Job<'_>, report: &mut Report, declared: &[CheckInfo]) 
         finding.reason = FALSIFYING_NOTE.to_string();
     }
     // A judge that has panicked leaves the findings of those before it.
-    report
-        .checks
-        .retain(|check| report.outcome.findings.iter().any(|it| it.check == check.name && it.is_refuted() && !it.is_liveness));
-    report.outcome.findings.retain(|finding| report.checks.iter().any(|check| check.name == finding.check));
+    report.checks.retain(|finding| finding.is_refuted() && !finding.is_liveness);
     for index in 0..report.outcome.violations.len() {
         let property = report.outcome.violations[index].broken.property;
         if property != NO_PANICS && report.finding(property).is_none() {
             report.judge(property, monitored(property, &report.outcome));
         }
     }
-    report.judge(NO_PANICS, finding);
+    report.judge(PANICS, finding);
     for check in declared.iter().filter(|check| job.setup.verify || check.name != DIGESTS_MATCH_STATES.name) {
         report.judge(*check, Finding::nothing_seen("a panic has ended the run"));
     }

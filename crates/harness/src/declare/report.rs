@@ -3,8 +3,8 @@
 use crate::declare::configured::{Declared, declared};
 use crate::declare::declaration::{Declaration, OptionsOf};
 use crate::declare::{initial, observed, panics};
-use crate::jobs::check_info::CheckInfo;
-use crate::jobs::job::{Job, Report, ReportDetail};
+use crate::jobs::check_info::{CheckInfo, CheckKind};
+use crate::jobs::job::{Findings, Job, Report, ReportDetail};
 use crate::judging::judge::derived::Judging;
 use crate::judging::judge::difference::describe_difference;
 use crate::judging::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
@@ -30,10 +30,18 @@ pub const CONVERGES: CheckInfo = CheckInfo::new(
 );
 
 pub const DIGESTS_MATCH_STATES: CheckInfo =
-    CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
+    CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify")
+        .of_kind(CheckKind::Safety);
 
 pub(super) fn unjudged(outcome: Outcome) -> Report {
-    Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None, paused: None }
+    Report {
+        outcome,
+        checks: Findings::default(),
+        metrics: Vec::new(),
+        evidence: serde_json::Value::Null,
+        history: None,
+        paused: None,
+    }
 }
 
 /// Passes `judge` the job as the checks see it: with the length that its extensions have given it.
@@ -160,7 +168,7 @@ fn apply_checks(job: &Job<'_>, declared: &Declared, run: &dyn FinishedRun, repor
     crate::judging::orders::judge_applied_updates(job, report);
     // Reports name the harm before the step that led to it.
     let invariants = (declared.action_check_names)(true);
-    report.checks.compact_sort_by_key(|check| invariants.contains(&check.name));
+    report.checks.compact_sort_by_key(|finding| invariants.contains(&finding.check));
     add_cost_checks(report);
     add_missing_checks(report, own);
     let on_facts = if run.monitor_sees_messages() { &[] } else { &monitored[..] };
@@ -173,7 +181,7 @@ fn apply_checks(job: &Job<'_>, declared: &Declared, run: &dyn FinishedRun, repor
 
 /// Adds the violations that the report lacks, whatever their names, and the `declared` checks that nothing has judged.
 fn add_missing_checks(report: &mut Report, declared: &[CheckInfo]) {
-    let is_missing = |report: &Report, name: &str| report.checks.iter().all(|check| check.name != name);
+    let is_missing = |report: &Report, name: &str| report.checks.of(name).is_none();
     for index in 0..report.outcome.violations.len() {
         let property = report.outcome.violations[index].broken.property;
         if is_missing(report, property) {
@@ -192,8 +200,7 @@ fn add_missing_checks(report: &mut Report, declared: &[CheckInfo]) {
 
 /// A check that follows updates by their ids cannot see the loss of one whose id another has. Checks of the history use no ids.
 fn doubt_checks_of_update_ids(report: &mut Report, history_checks: &[&str]) {
-    let is_reuse = |finding: &judge::Finding| finding.check == UNIQUE_UPDATES && finding.status == Status::Violated;
-    if report.outcome.violations.is_empty() || !report.outcome.findings.iter().any(is_reuse) {
+    if report.outcome.violations.is_empty() || !report.checks.has(UNIQUE_UPDATES, Status::Violated) {
         return;
     }
     let uses_ids = |check| [CONVERGES.name, judge::NOTHING_LOST.name].contains(&check) && !history_checks.contains(&check);
@@ -235,7 +242,7 @@ fn add_cost_checks(report: &mut Report) {
     for seen in report.outcome.cost_cases.clone() {
         let (name, case_count) = (seen.check, seen.cases.unwrap_or(0) as usize);
         let finding = seen.or_else(|| judge::monitored(name, &report.outcome).with_cases(case_count));
-        report.judge(name, finding);
+        report.judge(CheckInfo::new(name, "").of_kind(CheckKind::Cost), finding);
     }
 }
 

@@ -13,7 +13,6 @@ pub use crate::declare::workload::build_workload;
 use crate::declare::{roles, running};
 use crate::jobs::job::{Job, JobError, Replayed, Report, Traced};
 pub use crate::jobs::options::unknown_variant;
-use quorate_check::Verdict;
 use quorate_engine::Actor;
 use quorate_engine::exploration::SearchBounds;
 use quorate_engine::explore::SearchResult;
@@ -33,7 +32,7 @@ pub fn needed_others(operation: &OperationOutcome) -> bool {
 
 /// Whether any of the named checks found a violation. If so, the evidence must not claim that the property holds.
 pub fn is_refuted(report: &Report, checks: &[&str]) -> bool {
-    report.checks.iter().any(|check| checks.contains(&check.name) && matches!(check.verdict, Verdict::Violation(_)))
+    report.checks.violations().any(|finding| checks.contains(&finding.check))
 }
 
 /// Simulates a job on an engine that is monomorphised for the protocol.

@@ -2,7 +2,7 @@
 
 #![warn(missing_docs)]
 
-pub use quorate_engine::rules::CheckInfo;
+pub use quorate_engine::rules::{CheckInfo, CheckKind};
 
 /// Concatenates two arrays at compile time.
 pub const fn concat_arrays<T: Copy, const FIRST: usize, const SECOND: usize, const TOTAL: usize>(

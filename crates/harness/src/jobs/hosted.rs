@@ -1,7 +1,7 @@
 //! What the crates above must know about the protocol whose nodes are real programs. Its runs are slow, and its kinds of message
 //! are known only at run time.
 
-use crate::jobs::check_info::CheckInfo;
+use crate::jobs::check_info::{CheckInfo, CheckKind};
 use quorate_engine::LeaderQuorum;
 use quorate_engine::collections::ChunkSet;
 use std::sync::{Mutex, PoisonError};
@@ -33,8 +33,9 @@ pub const YIELDS: &str = "yields";
 
 /// The checks of a protocol in Python whose violation ends the run.
 pub const PYTHON_CONDUCT: [CheckInfo; 2] = [
-    CheckInfo::new("no-exceptions", "no handler raises an exception"),
-    CheckInfo::new(HANDLERS_RETURN, "every handler returns within the class's handler_limit, in real time"),
+    CheckInfo::new("no-exceptions", "no handler raises an exception").of_kind(CheckKind::Conduct),
+    CheckInfo::new(HANDLERS_RETURN, "every handler returns within the class's handler_limit, in real time")
+        .of_kind(CheckKind::Conduct),
 ];
 
 /// The summary of a check that a scenario declares.

@@ -2,6 +2,7 @@
 
 #![warn(missing_docs)]
 
+pub use crate::jobs::findings::{Check, Findings};
 use crate::jobs::options::{OptionError, Values};
 pub use crate::jobs::paused::PausedRun;
 use quorate_check::history::History;
@@ -70,8 +71,8 @@ pub struct ScheduledOperation {
 pub struct Report {
     /// The engine's measurements: traffic counts, convergence, operations, faults and the digest of the run.
     pub outcome: Outcome,
-    /// One verdict per check of the protocol.
-    pub checks: Vec<Check>,
+    /// The result of each check.
+    pub checks: Findings,
     /// The protocol's own metrics.
     pub metrics: Vec<(&'static str, f64)>,
     /// The protocol's own section of the report, or null if the job does not ask for it.
@@ -81,15 +82,6 @@ pub struct Report {
     /// The simulation, if the job asks for it and the protocol can be copied.
     #[doc(hidden)]
     pub paused: Option<Box<dyn PausedRun>>,
-}
-
-/// The verdict of one check.
-#[derive(Clone, Debug)]
-pub struct Check {
-    /// The name of the check.
-    pub name: &'static str,
-    /// The verdict with its evidence.
-    pub verdict: quorate_check::Verdict,
 }
 
 /// The result of a replay.

@@ -2,6 +2,7 @@
 
 pub mod check_info;
 pub mod delivery_order;
+pub(crate) mod findings;
 pub mod hosted;
 pub mod job;
 pub mod laws;

@@ -13,10 +13,11 @@ mod locks;
 pub mod measuring;
 mod report;
 mod rules;
-pub mod verdict;
+mod verdict;
 
+use crate::base::constants::const_str_eq;
 use crate::blocks::machine::{Access, Object, Request, Response};
-use crate::jobs::check_info::CheckInfo;
+use crate::jobs::check_info::{CheckInfo, CheckKind};
 use crate::jobs::job::{Job, Report};
 use crate::judging::history;
 use crate::judging::history::HistoryAdapter;
@@ -38,12 +39,13 @@ pub use quorate_engine::finding::{Finding, Status};
 pub use report::monitored;
 pub use report::{CheckName, byzantine_node, first_reason, lost_disk, overdue, require};
 pub use rules::{DeclaredChecks, apply_rules};
-pub use verdict::{IntoFinding, finding_behind, finding_of, verdict_of};
+pub use verdict::{IntoFinding, describe, verdict_of};
 
 pub const LINEARIZABLE: CheckInfo = CheckInfo::new(
     "linearizable",
     "all responses fit one total order of the operations, in which each takes effect between its invocation and its response",
-);
+)
+.of_kind(CheckKind::Safety);
 
 pub const NOTHING_LOST: CheckInfo = CheckInfo::new(
     "nothing-lost",
@@ -53,21 +55,36 @@ pub const NOTHING_LOST: CheckInfo = CheckInfo::new(
 pub const READS_WERE_WRITTEN: CheckInfo = CheckInfo::new(
     "written",
     "every value read was written to that key; a counter's value is bounded by the additions that must and that may have taken effect",
-);
+).of_kind(CheckKind::Safety);
 
 pub const SESSION_GUARANTEES: CheckInfo = CheckInfo::new(
     "session-guarantees",
     "every client reads its own writes, never sees older state than before, and has its writes applied in order",
-);
+)
+.of_kind(CheckKind::Safety);
 
 pub const STRICT_SERIALIZABLE: CheckInfo =
-    CheckInfo::new("strict-serializable", "transactions on lists are strictly serialisable, according to their dependency graph");
+    CheckInfo::new("strict-serializable", "transactions on lists are strictly serialisable, according to their dependency graph")
+        .of_kind(CheckKind::Safety);
 
 pub const MUTUAL_EXCLUSION: CheckInfo =
     CheckInfo::new("mutual-exclusion", "no two clients provably hold the same lock at the same time");
 
 pub const FENCING_TOKENS: CheckInfo =
     CheckInfo::new("fencing-tokens", "every lock holder gets a unique token that is greater than all earlier tokens");
+
+/// Declares a check of the library of histories. It has the kind of its namesake above.
+pub const fn info_of_history_check(check: &checks::Check) -> CheckInfo {
+    let mut info = CheckInfo::new(check.name, check.summary);
+    let mut index = 0;
+    while index < CONSISTENCY_CHECKS.len() {
+        if const_str_eq(CONSISTENCY_CHECKS[index].name, check.name) {
+            info.kind = CONSISTENCY_CHECKS[index].kind;
+        }
+        index += 1;
+    }
+    info
+}
 
 /// A check that chance can violate accuses a correct run with at most this probability.
 pub const FALSE_ALARM_RATE: f64 = 1e-6;

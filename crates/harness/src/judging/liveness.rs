@@ -5,7 +5,7 @@ use crate::jobs::job::Report;
 use crate::jobs::metric_info::MetricInfo;
 use crate::judging::judge::{Finding, ServesObject};
 use crate::judging::measurements::limits::after_last_fault;
-use crate::judging::measurements::measured::{note_omission, omissions_of};
+use crate::judging::measurements::measured::{add_notes, notes_of};
 use crate::judging::run_view::RunView;
 use quorate_engine::fault::Fault;
 use quorate_engine::link::DropCause;
@@ -29,7 +29,7 @@ pub fn unanswered_metric<A: ServesObject>(view: &RunView<'_, A>, report: &Report
 pub(crate) fn qualify_unanswered(report: &mut Report) {
     let name = UNANSWERED_OPERATIONS.name;
     let count = report.metrics.iter().find(|(metric, _)| *metric == name).map(|(_, count)| *count);
-    note_omission(report, name, omissions_of(after_last_fault(count, &report.outcome)));
+    add_notes(report, name, notes_of(after_last_fault(count, &report.outcome)));
 }
 
 /// Counts the operations that satisfy `is_counted`, started after the last fault, and never got a response.

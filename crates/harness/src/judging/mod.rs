@@ -10,4 +10,3 @@ pub mod orders;
 pub mod parts;
 pub mod problems;
 pub mod run_view;
-pub mod stored;

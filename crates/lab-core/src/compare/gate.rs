@@ -4,9 +4,9 @@ use super::looks::Looks;
 use super::relative::Terms;
 use quorate_engine::time::{MILLISECOND, Nanos, seconds};
 use quorate_harness::hosted::PROBE_EVERY;
-use quorate_scenario::expect::{BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule};
+use quorate_scenario::expect::{BASE, Comparator, DEFAULT_LEVEL, MetricRef, RelativeBound, Rule};
 use quorate_scenario::metrics::headlines::*;
-use quorate_scenario::metrics::{self, LOAD_OPERATIONS_MIN, Trait, Unit};
+use quorate_scenario::metrics::{Kind, LOAD_OPERATIONS_MIN, Unit};
 use quorate_scenario::numbers::{format_number, format_seconds};
 use quorate_scenario::plan::Plan;
 
@@ -110,7 +110,7 @@ impl Gate<'_> {
             // A base with headline measures lacks this one if its leaders survive.
             [None, _] => metric == FAILOVER_LEADER && self.before(LEADER_RECOVERY).and(self.before(IDLE_MESSAGES)).is_some(),
             // A mean omits the runs in which a wait never ended.
-            [Some(0.0), Some(0.0)] => is_wait(metric),
+            [Some(0.0), Some(0.0)] => HEADLINES.iter().any(|headline| headline.name == metric && headline.meaning.is_wait),
             _ => true,
         }
     }
@@ -139,18 +139,18 @@ impl Gate<'_> {
         if let Some((_, total)) = REMAINDERS.iter().find(|(remainder, _)| *remainder == metric) {
             return self.margin * mean(total);
         }
-        let is_probed = !Trait::OperationLatency.is_of(metric) && ![FAILOVER_TIME, FAILOVER_LEADER].contains(&metric);
+        let Some(MetricRef { unit, meaning, .. }) = self.plan.metric(metric) else { return 0.0 };
+        let is_probed = meaning.kind != Kind::Latency && ![FAILOVER_TIME, FAILOVER_LEADER].contains(&metric);
         let probe_interval = self.probe_interval().filter(|_| is_probed).unwrap_or(0.0);
-        let unit = metrics::unit_of([self.plan.protocol.0], metric);
-        if unit == Some(Unit::Seconds) {
+        if unit == Unit::Seconds {
             return probe_interval.max(self.plan.network.rtt().map_or(0.0, |rtt| seconds(rtt) / 2.0 / LATENCY_DIVISOR));
         }
-        let messages = if Trait::PerSecond.is_of(metric) {
+        let messages = if meaning.is_per_second() {
             1.0 / seconds(self.plan.duration)
         } else {
             let between_probes = mean(IDLE_MESSAGES) * f64::from(self.plan.nodes) * probe_interval;
-            (0.5 / mean("ops.ok").max(1.0)).max(if Trait::Traffic.is_of(metric) { between_probes } else { 0.0 })
+            (0.5 / mean("ops.ok").max(1.0)).max(if meaning.kind == Kind::Traffic { between_probes } else { 0.0 })
         };
-        if unit == Some(Unit::Bytes) { messages * mean("bytes.total") / mean("messages.total").max(1.0) } else { messages }
+        if unit == Unit::Bytes { messages * mean("bytes.total") / mean("messages.total").max(1.0) } else { messages }
     }
 }

@@ -4,15 +4,17 @@ use super::sides::Sides;
 use super::{Compared, ComparisonRules, MetricComparison};
 use crate::sweep::Evidence;
 use quorate_engine::time::seconds;
-use quorate_run::measure::{Measure, MissingRule, RunNotes, RunRow, StoredNames};
-use quorate_run::run::run_set::{NO_IO, RunSet};
-use quorate_scenario::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
+use quorate_run::estimate::{Measure, StoredNames};
+use quorate_run::judge::{NO_IO, RunSet};
+use quorate_run::stored::notes::presume_waits;
+use quorate_run::value::NoteKind;
+use quorate_run::value::{RunNotes, RunRow};
+use quorate_scenario::expect::{Aggregate, Formula, MetricRef, Statistic};
 use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
-use quorate_scenario::metrics::{self, Direction, Unit};
-use quorate_scenario::omissions::Omission;
+use quorate_scenario::metrics::{self, Direction};
 use quorate_scenario::plan::Plan;
-use quorate_scenario::reading::Reading;
 use quorate_scenario::statistics::Interval;
+use quorate_scenario::statistics::Rigour;
 use quorate_scenario::statistics::paired::{Contrast, Side};
 use std::sync::Arc;
 
@@ -29,37 +31,41 @@ pub struct MeasuredRuns {
 }
 
 impl MeasuredRuns {
-    /// A column has a unit of `None` if the result does not store it.
-    ///
     /// # Errors
     /// Fails if the text is no measure, or needs something that the runs did not measure.
-    pub fn new(text: &str, columns: Vec<(String, Option<Unit>)>, plan: Option<&Plan>) -> Result<MeasuredRuns, String> {
-        let unit_in_plan = |name: &str| {
-            let slice = plan?.slices.iter().find(|slice| *slice.name == *name);
-            slice.map(|slice| slice.unit).or(metrics::unit_of([plan?.protocol.0], name))
-        };
-        let with_units = columns.iter().filter_map(|(name, unit)| Some((name.as_str(), unit_in_plan(name).or(*unit)?)));
-        let measure = StoredNames::new(with_units).parse(text, plan).map_err(|refusal| refusal.reason)?;
-        Ok(MeasuredRuns::of_measure(measure, columns.iter().map(|(name, _)| name.as_str()), plan))
+    pub fn new(text: &str, columns: &[MetricRef], plan: Option<&Plan>) -> Result<MeasuredRuns, String> {
+        let measure = StoredNames::new(columns.to_vec()).parse(text, plan).map_err(|refusal| refusal.reason)?;
+        Ok(MeasuredRuns::of_measure(measure, columns.iter().map(|column| &*column.name), plan))
     }
 
     pub(super) fn of_measure<'c>(measure: Measure, columns: impl Iterator<Item = &'c str>, plan: Option<&Plan>) -> MeasuredRuns {
         let columns = columns.filter(|name| measure.needs(name)).map(Arc::from).collect();
-        // A stored name does not show the formula behind it.
-        let declared = |metric: &MetricRef| {
-            plan.and_then(|plan| plan.slices.iter().find(|slice| slice.name == metric.name)).unwrap_or(metric).clone()
-        };
-        let is_censored = measure.inputs.iter().any(|input| declared(input).is_wait());
-        let direction =
-            measure.formula.metric().map_or_else(|| measure.formula.direction(), |metric| declared(metric).direction());
+        let is_censored = measure.inputs.iter().any(|input| input.meaning.is_wait);
+        let direction = measure.formula.direction();
         let named = measure.formula.metric().and_then(|metric| formula_of(metric, plan));
         let definition = named.unwrap_or(&measure.formula).text.replace(' ', "");
         MeasuredRuns { measure, direction, is_censored, definition, columns, runs: Vec::new() }
     }
 
-    pub fn add_run(&mut self, seed: u64, notes: &RunNotes, values: impl Iterator<Item = Option<f64>>) {
-        let slices = self.columns.iter().cloned().zip(values).collect();
-        self.runs.push(RunRow { seed, slices, notes: notes.clone(), ..RunRow::default() });
+    /// Takes the seed and the notes of each run, and a list of values for each of [`MeasuredRuns::columns`]. `presumed` stands in for
+    /// the notes that a result lacks.
+    pub fn add_runs<'n>(
+        &mut self,
+        runs: impl Iterator<Item = (u64, Option<&'n RunNotes>)>,
+        values: &[Vec<Option<f64>>],
+        presumed: &RunNotes,
+    ) {
+        let is_wait = |name: &str| self.measure.inputs.iter().any(|input| *input.name == *name && input.meaning.is_wait);
+        let waits = self.columns.iter().zip(values).filter(|(name, values)| is_wait(name) && values.iter().any(Option::is_some));
+        let waits = Vec::from_iter(waits.map(|(name, _)| &**name));
+        for (index, (seed, notes)) in runs.enumerate() {
+            let slices = self.columns.iter().cloned().zip(values.iter().map(|values| values[index])).collect();
+            let mut run = RunRow { seed, slices, notes: notes.unwrap_or(presumed).clone(), ..RunRow::default() };
+            if notes.is_none() {
+                presume_waits(&mut run, waits.iter().copied());
+            }
+            self.runs.push(run);
+        }
     }
 
     pub fn needs_leaders(&self) -> bool {
@@ -71,7 +77,7 @@ impl MeasuredRuns {
     pub fn count_kept_leaders(&mut self, recoveries: &[Option<f64>]) {
         assert_eq!(recoveries.len(), self.runs.len(), "each run has one entry");
         for (run, recovery) in self.runs.iter_mut().zip(recoveries) {
-            let has_leader = recovery.is_some() && run.notes.reading(FAILOVER_LEADER).is_none();
+            let has_leader = recovery.is_some() && run.notes.unfinished(FAILOVER_LEADER).is_none();
             for (_, time) in run.slices.iter_mut().filter(|(name, _)| has_leader && &**name == FAILOVER_LEADER) {
                 time.get_or_insert(0.0);
             }
@@ -94,20 +100,19 @@ impl MeasuredRuns {
 
     /// The statistic over the runs with these indices, and its interval. An extreme is about just these runs.
     pub(super) fn side(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<Side> {
-        let statistics =
-            self.set_of(indices, Some(MissingRule::Omitted)).statistics_by_rule(0, Rigour::decisive(level)).expect(NO_IO);
+        let statistics = self.set_of(indices).statistics(0, Rigour::decisive(level), None).expect(NO_IO);
         let (value, interval) = (statistics.value?, statistics.interval.unwrap_or(Interval::UNBOUNDED));
         let is_extreme = matches!(self.measure.statistic(), Statistic::Min | Statistic::Max);
         Some(if is_extreme { Side::exact(value) } else { Side { value, interval } })
     }
 
-    fn set_of(&self, indices: impl Iterator<Item = usize>, rule: Option<MissingRule>) -> RunSet<'static> {
-        RunSet::in_memory(&[], Some((&self.measure, rule)), indices.map(|index| &self.runs[index]))
+    fn set_of(&self, indices: impl Iterator<Item = usize>) -> RunSet<'static> {
+        RunSet::in_memory(&[], Some(&self.measure), indices.map(|index| &self.runs[index]))
     }
 
     /// The estimates over the pairs of runs with these indices.
     pub fn sides(sides: [&MeasuredRuns; 2], pairs: impl Iterator<Item = [usize; 2]> + Clone) -> Sides {
-        Sides([0, 1].map(|side| sides[side].set_of(pairs.clone().map(|pair| pair[side]), None).estimate(0).expect(NO_IO)))
+        Sides([0, 1].map(|side| sides[side].set_of(pairs.clone().map(|pair| pair[side])).estimate(0).expect(NO_IO)))
     }
 
     /// Whether the measure times only the operations that were answered.
@@ -116,16 +121,11 @@ impl MeasuredRuns {
     }
 
     pub(super) fn value(&self, index: usize) -> Option<f64> {
-        self.measure.value_by_rule(&self.runs[index], MissingRule::Omitted)
+        self.measure.number_in(&self.runs[index])
     }
 
-    /// The reading of a plain metric. An earlier release did not store why a value is missing.
-    pub(super) fn reading(&self, index: usize) -> Reading {
-        let run = &self.runs[index];
-        match self.measure.formula.metric() {
-            Some(metric) if !run.notes.are_unknown => run.reading(metric),
-            _ => self.value(index).map_or(Reading::Undefined, Reading::Number),
-        }
+    pub(super) fn is_unfinished(&self, index: usize) -> bool {
+        self.measure.read(&self.runs[index]).is_some_and(metrics::Value::is_unfinished)
     }
 
     /// Whether an earlier release has stored just one of the sides, and measured this in another way.
@@ -136,10 +136,10 @@ impl MeasuredRuns {
 
     /// The mean of the times by which the runs' values may be too high.
     pub(super) fn mean_resolution(&self) -> f64 {
-        let resolution_of = |omission| if let Omission::UpperBound(resolution) = omission { seconds(resolution) } else { 0.0 };
         let Some(metric) = self.measure.formula.metric() else { return 0.0 };
-        let omissions = self.runs.iter().flat_map(|run| run.notes.omissions_of(&metric.name));
-        omissions.map(resolution_of).sum::<f64>() / self.runs.len().max(1) as f64
+        let notes = self.runs.iter().flat_map(|run| run.notes.notes_of(&metric.name));
+        let resolutions = notes.filter(|note| note.kind == NoteKind::UpperBound).filter_map(|note| note.time);
+        resolutions.map(seconds).sum::<f64>() / self.runs.len().max(1) as f64
     }
 
     /// Compares the pairs of runs with these indices, before and after a change.
@@ -173,7 +173,7 @@ impl MeasuredRuns {
         };
         let direction = rules.direction(name, sides[0].direction);
         let is_censored = direction == Direction::LowerIsBetter && sides[0].is_censored;
-        let metric = Compared { name, unit: Some(measure.unit), direction, is_censored, statistic: measure.statistic() };
+        let metric = Compared { name, unit: measure.unit, direction, is_censored, statistic: measure.statistic() };
         Ok(rules.compare_values(metric, [&values[0], &values[1]], pooled))
     }
 }

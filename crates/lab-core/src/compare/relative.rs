@@ -7,7 +7,6 @@ use super::verdict::{Change, ComparisonVerdict, WorstPair};
 use quorate_scenario::expect::{Aggregate, Comparator, RelativeBound, Rule, Statistic, VerdictStatus};
 use quorate_scenario::metrics::{Direction, Unit};
 use quorate_scenario::numbers::format_value;
-use quorate_scenario::reading::Reading;
 use quorate_scenario::statistics::paired::{Contrast, column};
 use quorate_scenario::statistics::{Interval, Moments, share_interval};
 
@@ -170,12 +169,11 @@ impl<'r> Sample<'r> {
     fn of_finished(sides: [&'r MeasuredRuns; 2], all: &[Pair]) -> Sample<'r> {
         let mut sample = Sample { is_censored: true, ..Sample::of(sides, &[]) };
         for pair in all {
-            let readings = [0, 1].map(|side| sides[side].reading(pair.1[side]));
-            if let [Reading::Number(before), Reading::Number(after)] = readings {
+            if let [Some(before), Some(after)] = [0, 1].map(|side| sides[side].value(pair.1[side])) {
                 sample.pairs.push(*pair);
                 sample.values.push([before, after]);
             }
-            let unfinished = readings.map(|reading| reading.is_never());
+            let unfinished = [0, 1].map(|side| sides[side].is_unfinished(pair.1[side]));
             (0..2).for_each(|side| sample.missing[side] += u64::from(unfinished[side]));
             sample.missing_both += u64::from(unfinished == [true; 2]);
             sample.unfinished.push(unfinished.map(f64::from));

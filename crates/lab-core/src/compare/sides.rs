@@ -1,9 +1,13 @@
 //! The estimates of a measure before and after a change. They cover all paired runs, also those that a test has to leave out.
 
 use super::{ComparisonRules, Finding, MetricComparison};
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::estimate::Estimate;
+use quorate_run::value::MARK;
 use quorate_scenario::statistics::share_interval;
 use serde_json::Value;
+
+/// A latency is no better if the share of the operations that no running node has answered rises by more.
+const UNSERVED_RISE_MAX: f64 = 0.01;
 
 #[derive(Clone, Debug)]
 pub struct Sides(pub(super) [Estimate; 2]);
@@ -52,6 +56,23 @@ impl Sides {
         let is_flattered = after.omits_unfinished() || after.coverage.never > before.coverage.never;
         if comparison.finding == Finding::Better && is_flattered && !finishes_more {
             comparison.finding = Finding::NotSignificant;
+        }
+        if self.is_due_to_outage(comparison) {
+            comparison.finding = Finding::NotSignificant;
+        }
+    }
+
+    /// A latency leaves out the operations that timed out, and a node that is down refuses at once. So an outage can only lower it.
+    fn is_due_to_outage(&self, comparison: &MetricComparison) -> bool {
+        let [before, after] = self.0.each_ref().map(|side| side.coverage.unserved_share);
+        let Some((old, _)) = comparison.means else { return false };
+        match comparison.finding {
+            Finding::Better => after - before > UNSERVED_RISE_MAX,
+            // This is the rise if the operations that are now served had all counted as 0.
+            Finding::Worse | Finding::Regression => {
+                after < before && comparison.change.low <= old * (before - after) / (1.0 - before)
+            }
+            _ => false,
         }
     }
 

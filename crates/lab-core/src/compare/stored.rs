@@ -3,7 +3,7 @@
 use super::measured_runs::MeasuredRuns;
 use crate::sweep::{Axis, Manifest, Sweep};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_run::measure::Measure;
+use quorate_run::estimate::Measure;
 use quorate_scenario::expect::RelativeBound;
 use serde_json::{Map, Value, json};
 
@@ -37,9 +37,9 @@ impl StoredComparisons {
             let settings = manifest.settings(point);
             let bounds = plan.relative_bounds.iter().filter(|bound| bound.reference_case.is_some());
             let referred = references.iter().filter(|(reference, _)| settings.contains(reference)).map(|(_, text)| *text);
+            let columns = Vec::from_iter(manifest.columns.iter().map(|column| column.metric_in(plan)));
             let store = |text: &str| {
-                let columns = manifest.columns.iter().map(|column| (column.name.clone(), Some(column.unit))).collect();
-                Some((text.to_string(), MeasuredRuns::new(text, columns, Some(plan)).ok()?.measure.to_stored(plan)))
+                Some((text.to_string(), MeasuredRuns::new(text, &columns, Some(plan)).ok()?.measure.to_stored(plan)))
             };
             let measures: Map<String, Value> =
                 bounds.clone().map(|bound| bound.measure.as_str()).chain(referred).filter_map(store).collect();

@@ -3,7 +3,7 @@
 use super::sides::Sides;
 use crate::sweep::PointVerdict;
 use quorate_engine::groups::group_in_order;
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_run::report::cases::Case;
 use quorate_run::report::grid::Grid;
 use quorate_run::report::json::{interval_json, number_json};

@@ -10,8 +10,7 @@ use quorate_engine::{NodeSet, Time};
 use quorate_harness::judge::Status;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, longest_timer, run_seed_with_detail};
-use quorate_scenario::expect::{Claim, Comparator, Comparison, Expectation, MetricRef, RunResults, Subject};
-use quorate_scenario::metrics::Unit;
+use quorate_scenario::expect::{Claim, Comparator, Comparison, Expectation, RunResults, Subject};
 use quorate_scenario::plan::Plan;
 
 /// The name of the expectation that a blocked run fails, unless it fails a check.
@@ -48,7 +47,7 @@ impl Goal {
         let metric = run.plan.protocol.undecided_metric;
         let mut goals = Vec::from_iter(metric.map(Goal::Metric));
         if !down.is_empty() {
-            let excused = run.findings().filter(|finding| finding.is_liveness && finding.status == Status::Unpromised);
+            let excused = run.checks.iter().filter(|finding| finding.is_liveness && finding.status == Status::Unpromised);
             goals.extend(excused.map(|finding| Goal::Check(finding.check)));
         }
         if !down.is_empty() && metric.is_none() {
@@ -63,9 +62,7 @@ impl Goal {
     fn is_reached(self, run: &RunReport<'_>) -> bool {
         match self {
             Goal::Metric(name) => run.metric(name).is_none_or(|count| count <= 0.0),
-            Goal::Check(name) => run
-                .findings()
-                .any(|finding| finding.check == name && matches!(finding.status, Status::Held | Status::HeldUnpromised)),
+            Goal::Check(name) => run.checks.has(name, Status::Held) || run.checks.has(name, Status::HeldUnpromised),
             Goal::Operation(index) => run.whole().operations[index].status != OperationStatus::Unknown,
         }
     }
@@ -73,7 +70,7 @@ impl Goal {
     /// An expectation that `run` fails because of this goal, with its name.
     fn expectation(self, run: &RunReport<'_>) -> (&'static str, Expectation) {
         let at_most = |metric: &'static str, bound: f64| {
-            let subject = Subject::EachRun(MetricRef::metric(metric, Unit::Count));
+            let subject = Subject::EachRun(run.plan.metric(metric).expect("the protocol has declared the metric"));
             let claim = Claim::Compare(Comparison { subject, comparator: Comparator::AtMost, bound, confidence: None });
             (LIVE_NODES_DECIDE, format!("{metric} <= {bound}"), claim)
         };

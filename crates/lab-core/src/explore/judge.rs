@@ -4,7 +4,6 @@ use super::plans::{self, Continuation};
 use super::{Counterexample, Proceed, blocking};
 use crate::outcomes::moments::OUTCOMES_MAX;
 use crate::outcomes::{OutcomeQuestion, has_retried};
-use quorate_check::Verdict;
 use quorate_engine::Violation;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::exploration::{Coverage, Judgement, Supervisor};
@@ -108,12 +107,12 @@ impl Judge {
         let wanted = if self.question.is_some() { WantedMetrics::All } else { WantedMetrics::for_verdicts(&plan) };
         let run = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics, &wanted)?;
         self.note_outcome(&run)?;
-        let mut violated = run.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
+        let mut violated = run.checks.violations().map(|finding| finding.check);
         if let Some(first) = violated.next() {
             // Replicas that end apart are only the result of a violation that a monitor saw on the way.
             let is_monitored = |name| run.whole().violations.iter().any(|violation| violation.broken.property == name);
-            let cause = violated.find(|check| first.name == CONVERGES.name && is_monitored(check.name));
-            return self.confirm(timetable, cause.unwrap_or(first).name);
+            let cause = violated.find(|check| first == CONVERGES.name && is_monitored(*check));
+            return self.confirm(timetable, cause.unwrap_or(first));
         }
         let crashes_last = self.continuation == Continuation::WithoutRestarts;
         let blocked = if crashes_last { blocking::find(&run, &timetable.down)? } else { None };
@@ -128,18 +127,18 @@ impl Judge {
             let found = counterexample(&plan, property, timetable)?;
             return Ok(self.keep(Counterexample { needs_continuation: true, blocking: Some(blocking), ..found }));
         }
-        for (check, finding) in run.checks.iter().zip(run.findings()) {
-            match &check.verdict {
-                Verdict::NotJudged(_) if crashes_last && !timetable.down.is_empty() && finding.status != Status::NothingSeen => {
-                    self.findings().excused_checks.insert(check.name);
+        for finding in &run.checks {
+            match finding.status {
+                Status::NotJudged | Status::Unpromised | Status::HeldUnpromised if crashes_last && !timetable.down.is_empty() => {
+                    self.findings().excused_checks.insert(finding.check);
                 }
-                Verdict::NotJudged(_) => {}
-                Verdict::Unknown(reason) if finding.status != Status::TooShort => {
-                    return Err(RunFailure::new("", format!("{} is undecided: {reason}", check.name)));
+                Status::Undecided => {
+                    return Err(RunFailure::new("", format!("{} is undecided: {}", finding.check, finding.reason)));
                 }
                 // The run ended before the protocol's deadline. Any other run is too short only if the check holds in a longer one.
-                Verdict::Unknown(_) if finding.has_time_left => {}
-                _ => _ = self.findings().judged_checks.insert(check.name),
+                Status::TooShort if finding.has_time_left => {}
+                status if status.is_judged() => _ = self.findings().judged_checks.insert(finding.check),
+                _ => {}
             }
         }
         Ok(Judgement::Holds)

@@ -16,7 +16,6 @@ pub use blocking::Blocking;
 use judge::Judge;
 use outcomes::FoundValue;
 use plans::Operations;
-use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkSet, CompactSort};
 use quorate_engine::exploration::{Coverage, Exploration, Hints, SearchStop, SupervisorRef};
 use quorate_engine::explore::PathStep;
@@ -252,16 +251,11 @@ impl Search {
     /// declare which checks depend on time.
     fn violations_of_plain_run(&self) -> Result<Vec<(&'static str, String)>, RunFailure> {
         let plan = plans::for_plain_run(&self.searched, self.exploration.operations);
-        let checks = match judge_seed(&plan, plan.seed, Verify::IfExpected) {
-            Ok(run) => run.checks,
-            Err(failure) if failure.is_panic => return Err(failure),
-            Err(_) => Vec::new(),
-        };
-        let violations = checks.into_iter().filter_map(|check| match check.verdict {
-            Verdict::Violation(evidence) => Some((check.name, evidence)),
-            _ => None,
-        });
-        Ok(violations.collect())
+        match judge_seed(&plan, plan.seed, Verify::IfExpected) {
+            Ok(run) => Ok(run.checks.violations().map(|finding| (finding.check, finding.evidence.clone())).collect()),
+            Err(failure) if failure.is_panic => Err(failure),
+            Err(_) => Ok(Vec::new()),
+        }
     }
 }
 

@@ -9,7 +9,7 @@ use quorate_scenario::numbers::format_count;
 const ROWS_MAX: usize = 60;
 
 /// Extracts one value from a cell, with its optional `(low, high)` confidence interval.
-type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
+type CellValue = fn(&Cell) -> Option<(f64, Option<(f64, f64)>)>;
 
 /// Draws the rows whose names contain `name_filter`, each with its basis.
 ///
@@ -46,9 +46,9 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Chart, S
             let name = |quantity: &str| if has_several_columns { format!("{column}, {quantity}") } else { quantity.to_string() };
             let measured = if has_several_columns { column.clone() } else { "measured".to_string() };
             let marks: [(Mark, String, CellValue); 3] = [
-                (Mark::Rings, name(source_label), |_, cell| Some((cell.claimed.as_ref()?.0, None))),
-                (Mark::Crosses, name("closed form"), |_, cell| Some((cell.closed_form?, None))),
-                (Mark::Dots, measured, |row, cell| Some((cell.measured?, row.error_bar(cell)))),
+                (Mark::Rings, name(source_label), |cell| Some((cell.claimed.as_ref()?.0, None))),
+                (Mark::Crosses, name("closed form"), |cell| Some((cell.closed_form?, None))),
+                (Mark::Dots, measured, |cell| Some((cell.measured?, cell.error_bar()))),
             ];
             for (mark, name, value) in marks {
                 let points = column_points(&rows, column_index, report.columns.len(), value);
@@ -98,7 +98,7 @@ fn column_points(rows: &[&RowReport], column: usize, column_count: usize, value:
     // Spread the columns over the middle 70 % of the row's height.
     let offset = (column as f64 + 0.5) / column_count as f64 * 0.7 - 0.35;
     let point = |(row, index): (&&RowReport, u32)| {
-        let (x, interval) = value(row, row.cells.get(column).filter(|cell| cell.measured.is_some())?)?;
+        let (x, interval) = value(row.cells.get(column).filter(|cell| cell.measured.is_some())?)?;
         x.is_finite().then(|| Point::new(x, f64::from(index) + offset).with_interval(interval))
     };
     rows.iter().zip(0..).filter_map(point).collect()

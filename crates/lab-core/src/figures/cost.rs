@@ -23,7 +23,7 @@ impl CostRow<'_> {
         for (column, cell) in row.cells.iter().enumerate() {
             let (Some(nodes), Some(value)) = (plan.nodes(row_index, column), cell.measured) else { continue };
             // Omit unbounded intervals, which occur with few seeds: their error bars would cover the other marks.
-            let interval = row.error_bar(cell).filter(|(low, high)| low.is_finite() && high.is_finite());
+            let interval = cell.error_bar().filter(|(low, high)| low.is_finite() && high.is_finite());
             let point = Point::new(f64::from(nodes), value).with_interval(interval);
             measured.push(point);
             let formula = cell.closed_form.or(cell.claimed.as_ref().map(|(value, _)| *value));

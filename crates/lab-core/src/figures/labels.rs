@@ -1,68 +1,17 @@
 //! Plain-language labels for metrics and scenario keys, for readers of a figure who do not know quorate's identifiers.
 
-use quorate_scenario::metrics::Unit;
+use crate::sweep::point_measures::FAILED;
+use quorate_scenario::metrics::{self, Kind, Meaning, Statistic, Unit};
 
 /// Returns a plain-language label for the metric, by default from the words of its name.
 pub(super) fn metric_label(name: &str) -> String {
     let label = match name {
-        "failed" => "runs that failed",
-        "cost.messages" => "messages per update, without idle traffic",
-        "cost.bytes" => "bytes per update, without idle traffic",
-        "cost.syncs" => "forced writes per update",
-        "idle.messages" => "idle messages per node",
-        "idle.bytes" => "idle traffic per node",
-        "propagation.p50" => "median time from request to all replicas",
-        "propagation.max" => "longest time from request to all replicas",
-        "failover.time" => "time without service after a fault",
-        "failover.leader" => "time without a leader after a fault",
-        "catchup.time" => "time to catch up after a repair",
-        "convergence.time" => "time until all replicas agree",
-        "convergence.after_heal" => "time from the last repair until all replicas agree",
-        "convergence.rounds" => "rounds until all replicas agree",
-        "convergence.coverage" => "coverage at the end",
-        "messages.total" => "messages between replicas",
-        "messages.per_op" => "messages per operation",
-        "messages.to_convergence" => "messages until all replicas agree",
-        "messages.per_node_max" => "messages at the busiest replica",
-        "bytes.total" => "bytes between replicas",
-        "bytes.per_op" => "bytes per operation",
-        "disk.forced_writes" => "forced writes",
-        "op.latency" => "operation latency",
-        "op.latency_p50" => "median latency per run",
-        "op.latency_p99" => "99th percentile latency per run",
-        "op.latency_max" => "maximum latency per run",
-        "op.delays" => "message delays per operation",
-        "ops.throughput" => "throughput",
-        "ops.goodput" => "goodput",
-        "ops.offered" => "offered load",
-        "ops.unanswered" => "operations without an answer",
-        "ops.overloaded" => "overloaded runs",
-        "hosts.utilisation" => "utilisation of the busiest host",
-        "links.utilisation" => "utilisation of the busiest link",
-        "window.latency" => "mean latency",
-        "window.latency_p50" => "median latency",
-        "window.latency_p90" => "90th percentile latency",
-        "window.latency_p99" => "99th percentile latency",
-        "availability" => "successful operations",
-        "availability.longest_gap" => "longest time without service",
-        "availability.recovery" => "time until clients are served again",
-        "availability.majority" => "successful operations at the majority",
-        "availability.minority" => "successful operations at the minority",
-        "updates.lost" => "lost updates",
-        "leader.longest_gap" => "longest time without a leader",
-        "leader.total_gap" => "total time without a leader",
-        "leader.recovery" => "time without a leader after its last loss",
-        "raft.election_time" => "time until a leader is elected",
-        "hosts.busy_max" => "busy time of the busiest host",
-        "ops.ok" => "operations that succeeded",
-        "ops.refused" => "operations that were refused",
-        "ops.unknown" => "operations that timed out",
-        "messages.client" => "messages between clients and replicas",
-        "events.total" => "simulated events",
-        "overload.recovery" => "time to recover from overload",
-        other => return name_in_words(other),
+        FAILED => Some("runs that failed"),
+        "overload.recovery" => Some("time to recover from overload"),
+        "raft.election_time" => Some("time until a leader is elected"),
+        _ => metrics::shared(name).and_then(|metric| metric.label),
     };
-    label.to_string()
+    label.map_or_else(|| name_in_words(name), str::to_string)
 }
 
 /// Turns `quorum.first_reads_fresh` into `first reads fresh`, and `links.wait_max` into `maximum links wait`. A filter stays.
@@ -124,9 +73,9 @@ pub(super) const LATENCY: &str = "latency";
 
 /// Names the statistic that a metric such as `op.latency_p99` takes of the latencies within a run.
 pub(super) fn latency_statistic(metric: &str) -> Option<String> {
-    match metric.strip_prefix("op.latency").or_else(|| metric.strip_prefix("window.latency"))? {
-        "" => Some("mean".to_string()),
-        suffix => statistic_label(suffix.strip_prefix('_')?),
+    match metrics::shared(metric).filter(|metric| metric.meaning.kind == Kind::Latency)?.meaning.statistic {
+        Statistic::Mean => Some("mean".to_string()),
+        statistic => statistic_label(&statistic.to_string()),
     }
 }
 
@@ -159,9 +108,8 @@ fn ordinal_suffix(digits: &str) -> &'static str {
 }
 
 /// If a metric is a rate, returns what it counts, which is empty unless these are operations.
-pub(super) fn counted_per_second(metric: &str) -> Option<&'static str> {
-    quorate_scenario::metrics::is_per_second(metric)
-        .then(|| if quorate_scenario::metrics::Trait::OfOperations.is_of(metric) { "ops" } else { "" })
+pub(super) fn counted_per_second(meaning: Meaning) -> Option<&'static str> {
+    meaning.is_per_second().then_some(if meaning.kind == Kind::Operations { "ops" } else { "" })
 }
 
 /// Returns the axis label for a scenario key. This is usually its last segment, such as `election min` for

@@ -43,7 +43,7 @@ pub use sweep::{
 use quorate_engine::Time;
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Curve, Lane, Mark, NEUTRAL, Point, Scale};
-use quorate_run::run::Overloaded;
+use quorate_run::value::Overloaded;
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::statistics::Quantile;
 

@@ -11,7 +11,7 @@ use quorate_run::report::text::curve;
 use quorate_run::run::{RunReport, latencies};
 use quorate_scenario::events::has_unseen_updates;
 use quorate_scenario::expect::RunResults;
-use quorate_scenario::metrics::Trait;
+use quorate_scenario::metrics::Kind;
 use quorate_scenario::monitoring::fault_periods::{FaultPeriods, fault_periods};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::Latencies;
@@ -164,9 +164,9 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
         return if shows_convergence { FigureKind::Convergence } else { FigureKind::Availability };
     }
     let mut metrics = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
-    let expected_kind = metrics.find_map(|metric| match &*metric.name {
-        name if Trait::Convergence.is_of(name) && has_gradual_spread => Some(FigureKind::Convergence),
-        name if Trait::OperationLatency.is_of(name) && answered_max > 0 => Some(FigureKind::Latency),
+    let expected_kind = metrics.find_map(|metric| match metric.meaning.kind {
+        Kind::Convergence if has_gradual_spread => Some(FigureKind::Convergence),
+        Kind::Latency if answered_max > 0 => Some(FigureKind::Latency),
         _ => None,
     });
     expected_kind.unwrap_or(if has_gradual_spread || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })

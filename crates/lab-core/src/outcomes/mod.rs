@@ -9,9 +9,10 @@ use quorate_engine::exploration::Fixation;
 use quorate_engine::groups::group_in_order;
 use quorate_engine::state::log::Snapshot;
 use quorate_engine::state::{Datum, StateVariable};
-use quorate_run::measure::{Measure, MissingRule, RunRow};
+use quorate_run::estimate::Measure;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use quorate_run::value::RunRow;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::events::StateReading;
 use quorate_scenario::expect::MetricRef;
@@ -250,7 +251,7 @@ impl Subject {
             Subject::State { reading, at, .. } => run
                 .answer_to(&Query::States(*at))
                 .and_then(|answer| describe_values(reading, &answer.states, self.fixation().is_some())),
-            Subject::Measure(measure) => MissingRule::Omitted.value(measure, run).map(|value| describe_number(measure, value)),
+            Subject::Measure(measure) => measure.number_in(run).map(|value| describe_number(measure, value)),
         };
         value.unwrap_or_else(|| NONE.to_string())
     }

@@ -6,10 +6,11 @@ use quorate_engine::event_queries::Query;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::state::log::{Snapshot, StateDetail, StateLog, TRACED_NODES_MAX};
 use quorate_engine::trace::TraceSelection;
-use quorate_run::measure::{Measure, RunRow};
+use quorate_run::estimate::Measure;
 use quorate_run::run::{RunFailure, trace_adjusted_seed};
+use quorate_run::value::RunRow;
 use quorate_scenario::events::StateReading;
-use quorate_scenario::expect::{Formula, Infinite};
+use quorate_scenario::expect::Formula;
 use quorate_scenario::metrics::Horizon;
 use quorate_scenario::plan::Plan;
 
@@ -141,7 +142,7 @@ impl MomentQuestion {
     }
 
     fn number(&self, formula: &Formula, snapshot: &Snapshot) -> Option<f64> {
-        formula.value(Infinite::Nothing, &|name| match &self.inputs.iter().find(|(known, _)| known == name)?.1 {
+        formula.number_from(&|name| match &self.inputs.iter().find(|(known, _)| known == name)?.1 {
             Input::State(reading) => reading.value(snapshot).ok(),
             Input::Named(formula) => self.number(formula, snapshot),
         })

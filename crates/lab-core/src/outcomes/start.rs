@@ -3,7 +3,7 @@
 use quorate_engine::event_queries::Query;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_run::measure::Measure;
+use quorate_run::estimate::Measure;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use quorate_scenario::plan::Plan;

@@ -3,11 +3,12 @@
 use super::bracket::Batch;
 use super::sample::Sample;
 use super::trial::judge;
-use quorate_run::measure::RunRow;
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::{
     Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus,
 };
 use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::End;
 use quorate_scenario::statistics::{Latencies, LatencyScope, Quantile, Support};
 use std::borrow::Cow;
 
@@ -20,8 +21,8 @@ enum Demand<'e> {
     Share(f64),
     /// The number of events must be on one side of what the bound allows.
     Events(&'e Comparison),
-    Mean(&'e Comparison, &'e str),
-    Deviation(&'e Comparison, &'e str),
+    Mean(&'e Comparison),
+    Deviation(&'e Comparison),
     /// A share of all operations must meet the bound.
     Operations(&'e Comparison, (Quantile, LatencyScope)),
 }
@@ -53,8 +54,8 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
         Subject::Rate(_) => share(if is_upper_bound { 1.0 - bound } else { *bound }),
         Subject::Operations(quantile, scope) => Some(Demand::Operations(comparison, (*quantile, *scope))),
         Subject::Statistic(Statistic::Mean, metric) if metric.is_event_rate() && *bound > 0.0 => Some(Demand::Events(comparison)),
-        Subject::Statistic(Statistic::Mean, metric) => Some(Demand::Mean(comparison, &metric.name)),
-        Subject::Statistic(Statistic::StandardDeviation, metric) => Some(Demand::Deviation(comparison, &metric.name)),
+        Subject::Statistic(Statistic::Mean, _) => Some(Demand::Mean(comparison)),
+        Subject::Statistic(Statistic::StandardDeviation, _) => Some(Demand::Deviation(comparison)),
         Subject::Statistic(Statistic::Max, _) => is_upper_bound.then_some(Demand::EveryRun(claim)),
         Subject::Statistic(Statistic::Min, _) => (!is_upper_bound).then_some(Demand::EveryRun(claim)),
         Subject::Statistic(Statistic::Quantile(quantile), _) => {
@@ -82,7 +83,7 @@ pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
     let mut counterexamples = judge(plan, runs).required_checks().map(|check| check.failed + check.undecided).max().unwrap_or(0);
     let mut samples = Vec::new();
     for expectation in &plan.expectations {
-        let values = |name: &str| runs.iter().filter_map(|run| run.metric(name)).collect::<Vec<f64>>();
+        let values = |comparison| Vec::from_iter(runs.iter().filter_map(|run| worse_end(comparison, run)));
         // A run without a value makes a mean infinite.
         let of_slacks = |slacks: Vec<f64>| ((runs.len() - slacks.len()) as u64, Some(Sample::of_slacks(slacks.into_iter())));
         let (refuting, sample) = match demand_of(expectation)? {
@@ -97,24 +98,32 @@ pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
                 runs.iter().for_each(|run| counts.add_run(comparison.subject.name(), run));
                 (counts.runs_without_value, Some(events_as_share(comparison, &counts, count)))
             }
-            Demand::Mean(comparison, name) => {
-                of_slacks(values(name).iter().map(|value| slack(comparison, comparison.bound - value)).collect())
+            Demand::Mean(comparison) => {
+                of_slacks(values(comparison).iter().map(|value| slack(comparison, comparison.bound - value)).collect())
             }
-            Demand::Deviation(comparison, name) => {
-                let values = values(name);
+            Demand::Deviation(comparison) => {
+                let values = values(comparison);
                 let mean = values.iter().sum::<f64>() / count;
                 let variance = |value: &f64| (value - mean) * (value - mean) * count / (count - 1.0).max(1.0);
                 let allowed = comparison.bound * comparison.bound;
                 of_slacks(values.iter().map(|value| slack(comparison, allowed - variance(value))).collect())
             }
             Demand::Operations(comparison, (quantile, scope)) => of_slacks(
-                runs.iter().map(|run| operations_to_spare(comparison, quantile, scope.select(run.latencies()))).collect(),
+                runs.iter()
+                    .map(|run| operations_to_spare(comparison, quantile, Latencies::select(run.latencies(), scope)))
+                    .collect(),
             ),
         };
         counterexamples = counterexamples.max(refuting);
         samples.push(sample);
     }
     Ok(Batch { runs: runs.len() as u64, counterexamples, samples })
+}
+
+/// The end of the run's range that is worse for the bound. `None` if that is infinite.
+fn worse_end(comparison: &Comparison, run: &RunRow) -> Option<f64> {
+    let range = comparison.range_in(run);
+    Some(if comparison.comparator.is_upper_bound() { range.high } else { range.low }).filter(|end| end.is_finite())
 }
 
 /// Turns the distance below the bound into a number that is negative if the comparison fails.
@@ -139,8 +148,8 @@ fn events_as_share(comparison: &Comparison, counts: &EventCounts, runs: f64) -> 
 
 /// How many more of the run's operations meet the bound than the quantile asks for.
 fn operations_to_spare(comparison: &Comparison, quantile: Quantile, latencies: Cow<'_, Latencies>) -> f64 {
-    let latencies = Latencies::against_bound(latencies, comparison.bound);
     let is_upper_bound = comparison.comparator.is_upper_bound();
+    let latencies = Latencies::at(latencies, if is_upper_bound { End::High } else { End::OfAnswers });
     let is_below = |(latency, _): &(f64, u64)| comparison.comparator.holds(*latency, comparison.bound) == is_upper_bound;
     let below = latencies.cumulative_counts().into_iter().take_while(is_below).last().map_or(0, |(_, count)| count);
     match latencies.count() {

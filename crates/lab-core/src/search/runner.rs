@@ -1,7 +1,7 @@
 //! The source of a search's runs.
 
-use quorate_run::measure::RunRow;
 use quorate_run::run::RunFailure;
+use quorate_run::value::RunRow;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::Override;
 

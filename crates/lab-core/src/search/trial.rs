@@ -2,8 +2,10 @@
 
 use super::SearchError;
 use super::runner::Runner;
-use quorate_run::measure::{Measure, RunRow};
-use quorate_run::run::{Judgement, NO_IO, RunSet, Unanswered};
+use quorate_run::estimate::Measure;
+use quorate_run::judge::{Judgement, NO_IO, RunSet};
+use quorate_run::value::RunRow;
+use quorate_run::value::Unanswered;
 use quorate_scenario::expect::{Claim, Comparison, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Latencies, LatencyScope};

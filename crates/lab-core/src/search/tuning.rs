@@ -7,11 +7,13 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError};
-use quorate_run::measure::{CaveatKind, Estimate, MARK, Measure, MissingRule, RunRow};
-use quorate_run::run::{NO_IO, RunSet};
-use quorate_scenario::expect::{Rigour, VerdictStatus};
+use quorate_run::estimate::{Estimate, Measure};
+use quorate_run::judge::{NO_IO, RunSet};
+use quorate_run::value::{MARK, NoteKind, RunRow};
+use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::statistics::Interval;
+use quorate_scenario::statistics::Rigour;
 
 use quorate_scenario::text::Override;
 
@@ -73,8 +75,8 @@ impl TuningQuestion {
     /// A run without a value counts as the worst case, as in expectations.
     pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate, Option<Interval>) {
         let worst = self.goal.cost_of(f64::INFINITY);
-        let set = RunSet::in_memory(&[], Some((measure, Some(MissingRule::Worst(worst)))), runs);
-        let (estimate, ranked) = (set.estimate(0).expect(NO_IO), set.statistics_by_rule(0, Rigour::REPORTED).expect(NO_IO));
+        let set = RunSet::in_memory(&[], Some(measure), runs);
+        let (estimate, ranked) = (set.estimate(0).expect(NO_IO), set.statistics(0, Rigour::REPORTED, Some(worst)).expect(NO_IO));
         // The worst case makes a standard deviation infinite, which must not win.
         let is_defined =
             |value: &f64| value.is_finite() || !value.is_nan() && estimate.coverage.never + estimate.coverage.undefined == 0;
@@ -180,7 +182,7 @@ fn always_invalid(trial: &Trial) -> SearchError {
 
 fn notes_on(winner: &Trial, estimate: &Estimate, ranked_as: f64, space: &Space) -> Vec<String> {
     // The report of the trial has the caveats that concern every value.
-    let own = [estimate.remarks(), estimate.caveats.only(CaveatKind::StoppedAtConvergence).lines()].concat();
+    let own = [estimate.remarks(), estimate.caveats.only(NoteKind::StoppedAtConvergence).lines()].concat();
     let mut notes = Vec::from_iter(own.iter().map(|note| format!("{MARK} {note}")));
     if estimate.differs_from(Some(ranked_as)) {
         notes

@@ -8,7 +8,7 @@ use super::{FindFirst, Request, remove_idle_clients};
 use quorate_engine::fault::Fault;
 use quorate_engine::time::Nanos;
 use quorate_harness::options::Promise;
-use quorate_run::run::{RunFailure, RunReport, status_of_check};
+use quorate_run::run::{RunFailure, RunReport};
 use quorate_run::schedule::{ScheduleScope, rebuild, with_margins, write_out};
 use quorate_scenario::draw::{DrawnValue, kept_promises};
 use quorate_scenario::expect::VerdictStatus;
@@ -198,7 +198,7 @@ fn promises_about(plan: &Plan, seed: u64, property: &str) -> Vec<bool> {
 }
 
 fn worst_check(report: &RunReport<'_>) -> VerdictStatus {
-    report.checks.iter().map(|check| status_of_check(&check.verdict)).max().unwrap_or(VerdictStatus::Held)
+    report.checks.iter().map(VerdictStatus::of_finding).max().unwrap_or(VerdictStatus::Held)
 }
 
 /// Counts the faults that have no duration, and that no later entry ends.

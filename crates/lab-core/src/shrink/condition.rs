@@ -50,7 +50,7 @@ fn condition_of(text: &str) -> Option<&str> {
 
 /// The comparator that holds exactly when the comparison does not. `==` has one only at an end of the metric's range.
 fn opposite(comparison: &Comparison) -> Option<Comparator> {
-    let is_signed = matches!(&comparison.subject, Subject::EachRun(metric) if metric.derivation().is_some_and(|of| of.is_signed));
+    let is_signed = matches!(&comparison.subject, Subject::EachRun(metric) if metric.meaning.is_signed);
     match comparison.comparator {
         Comparator::Less => Some(Comparator::AtLeast),
         Comparator::AtMost => Some(Comparator::Greater),

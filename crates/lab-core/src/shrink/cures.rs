@@ -6,7 +6,7 @@ use super::failure::{Symptom, run};
 use super::{FindFirst, Request, guess, has_closed_loop, is_listed};
 use quorate_run::run::RunFailure;
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::metrics::Trait;
+use quorate_scenario::metrics::Kind;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::short_keys::with_full_keys;
 use quorate_scenario::text::{Override, RIGHT_VARIANT, parse_tree, scenario_as_written};
@@ -79,7 +79,7 @@ impl Cause {
         self.is_guessed = self.cures.is_empty() && (self.failure.is_bound || !starts[0].protocol.is_slow);
         // What cures a program's late convergence is in its code. A guess would only find that a single node agrees at once.
         let mut metrics = starts[0].expectations.iter().flat_map(|expectation| expectation.claim.inputs());
-        let is_program_late = starts[0].protocol.is_opaque && metrics.any(|metric| Trait::Convergence.is_of(&metric.name));
+        let is_program_late = starts[0].protocol.is_opaque && metrics.any(|metric| metric.meaning.kind == Kind::Convergence);
         if self.is_guessed && !is_program_late {
             best = self.guess_controls(&starts, request.runs_max, find_first);
         }

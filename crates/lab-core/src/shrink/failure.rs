@@ -3,12 +3,12 @@
 
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
-use quorate_check::Verdict;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::panics::NO_PANICS;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
-use quorate_run::run::{RunFailure, RunReport, Verify, judge_seed, status_of_check};
+use quorate_harness::judge::describe;
+use quorate_run::run::{RunFailure, RunReport, Verify, judge_seed};
 use quorate_scenario::events::Missing;
 use quorate_scenario::expect::checks::check_name;
 use quorate_scenario::expect::{Claim, Expectation, VerdictStatus};
@@ -102,8 +102,7 @@ impl Failure {
         let name = property.map(str::to_string).or_else(first);
         let name = name.ok_or_else(|| nothing_fails(&report, None))?;
         // The message of an assertion stands for its check.
-        let is_taken =
-            report.checks.iter().any(|check| check.name == name) || plan.expectations.iter().any(|other| other.name == name);
+        let is_taken = report.checks.of(&name).is_some() || plan.expectations.iter().any(|other| other.name == name);
         let name = Some(check_name(&name)).filter(|check| !is_taken && check_status(&report, check).is_some()).unwrap_or(name);
         let mut plan = plan.clone();
         let (property, is_bound) = if check_status(&report, &name) == Some(VerdictStatus::Failed) {
@@ -135,7 +134,7 @@ impl Failure {
         let check = check_of(plan, &property);
         let mut violations = report.whole().violations.iter();
         let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.whole().ended);
-        let is_liveness = report.outcome.findings.iter().any(|finding| finding.check == check && finding.is_liveness);
+        let is_liveness = report.checks.iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
             symptom: symptom(report, &property, is_bound),
             missing: missing_reasons(report, &property),
@@ -221,7 +220,7 @@ pub(super) fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
 
 fn is_excused(report: &RunReport<'_>, property: &str) -> bool {
     let check = check_of(report.plan, property);
-    let mut findings = report.outcome.findings.iter();
+    let mut findings = report.checks.iter();
     findings.any(|finding| finding.check == check && finding.status == Status::Violated && finding.is_excused)
 }
 
@@ -245,8 +244,7 @@ fn check_status(report: &RunReport<'_>, name: &str) -> Option<VerdictStatus> {
     if name == NO_PANICS && report.whole().panic().is_none() {
         return Some(VerdictStatus::Held);
     }
-    let check = report.checks.iter().find(|check| check.name == name && !matches!(check.verdict, Verdict::NotJudged(_)))?;
-    Some(status_of_check(&check.verdict))
+    report.checks.of(name).filter(|finding| finding.status.is_judged()).map(VerdictStatus::of_finding)
 }
 
 fn missing_reasons(report: &RunReport<'_>, property: &str) -> Vec<Discriminant<Missing>> {
@@ -261,13 +259,10 @@ fn unanswered(report: &RunReport<'_>) -> usize {
 /// The error for a run in which `property`, or every property, does not fail.
 fn nothing_fails(report: &RunReport<'_>, property: Option<&str>) -> RunFailure {
     let plan = report.plan;
-    let undecided = report.checks.iter().find_map(|check| match &check.verdict {
-        Verdict::Unknown(reason) if property.is_none_or(|property| check_of(plan, property) == check.name) => {
-            Some(format!("only a failure can be examined, and {} is undecided in this run: {reason}", check.name))
-        }
-        _ => None,
-    });
-    if let Some(message) = undecided {
+    let is_asked = |check: &str| property.is_none_or(|property| check_of(plan, property) == check);
+    if let Some(finding) = report.checks.iter().find(|finding| finding.status.is_undecided() && is_asked(finding.check)) {
+        let message =
+            format!("only a failure can be examined, and {} is undecided in this run: {}", finding.check, describe(finding));
         return RunFailure::new("--seed", message);
     }
     let Some(property) = property else {

@@ -29,7 +29,6 @@ pub use condition::expectation_of_one_run;
 use control::Control;
 pub(crate) use failure::Failure;
 pub use failure::Recurrence;
-use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
 use quorate_run::run::{RunFailure, RunReport};
@@ -159,9 +158,9 @@ pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
         |name: &str| protocol.action_checks.iter().any(|check| check.name == name) || protocol.is_cost_check(name);
     let mut violations = report.whole().violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
-    let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
+    let failed_checks = report.checks.violations();
     let check =
-        failed_checks.map(|check| check.name).filter(|name| !is_action_check(name)).min_by_key(|name| *name == "converges");
+        failed_checks.map(|finding| finding.check).filter(|name| !is_action_check(name)).min_by_key(|name| *name == "converges");
     let mut expectations = report.plan.expectations.iter().zip(&report.expectations);
     let expectation = expectations.find(|(_, result)| result.standing == VerdictStatus::Failed);
     violation

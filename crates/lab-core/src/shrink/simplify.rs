@@ -16,6 +16,7 @@ use quorate_run::schedule::parse_json_scenario;
 use quorate_scenario::arithmetic::NameResolver;
 use quorate_scenario::document;
 use quorate_scenario::draw::DrawnValue;
+use quorate_scenario::expect::alerts::split_alert_metric;
 use quorate_scenario::expect::{Claim, DURATION, Expectation, MetricRef};
 use quorate_scenario::plan::{Ci, KeyChoice, NetworkPlan, Plan, PlanScope, PopulationEntry};
 use quorate_scenario::resolved::option_json;
@@ -45,10 +46,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     plan.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
     keep_only_expected_measures(plan);
     if plan.monitoring().is_some()
-        && plan
-            .slices
-            .iter()
-            .all(|slice| quorate_scenario::metrics::split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
+        && plan.slices.iter().all(|slice| split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
     {
         plan.settings.monitoring = None;
     }

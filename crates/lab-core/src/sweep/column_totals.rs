@@ -4,7 +4,6 @@
 use super::summary::{LEVEL, MetricSummary};
 use super::{Cell, Cells, Column, Dictionary};
 use quorate_engine::collections::ChunkMap;
-use quorate_scenario::metrics;
 use quorate_scenario::statistics::select::{RankSelection, from_sort_key, sort_key};
 use quorate_scenario::statistics::{Interval, MeanMethod, Moments, Quantile, Support, is_binary, quantile_ranks};
 use std::iter::repeat_n;
@@ -79,7 +78,7 @@ impl ColumnTotals {
             sum_of_squares: 0.0,
             sum_of_cubes: 0.0,
             is_binary: true,
-            support: metrics::support(&column.name, column.unit),
+            support: Support::of(column.unit, column.meaning.is_signed),
             min: u64::MAX,
             max: 0,
             histogram: Some(Histogram::default()),

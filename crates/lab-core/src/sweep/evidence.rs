@@ -2,11 +2,13 @@
 //! expectations, the checks and the notes of each run and, if an expectation pools them or the scenario has a
 //! `[window]`, the latencies of each run.
 
-use super::checks::{Checks, Kind};
+use super::checks::{Kind, essence};
 use super::stored_notes::StoredNotes;
 use quorate_engine::collections::ChunkMap;
+use quorate_harness::job::Findings;
 use quorate_harness::options::OptionValue;
-use quorate_run::measure::{RunNotes, RunRow};
+use quorate_run::stored::findings;
+use quorate_run::value::{RunNotes, RunRow};
 use quorate_scenario::expect::{Expectation, NotApplied};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Latencies, LatencyScope, Unserved};
@@ -34,8 +36,8 @@ pub(super) struct PointEvidence {
     /// distinguish the kinds of violation.
     pub(super) node_names: Option<Vec<String>>,
     /// The distinct combinations of verdicts. Each keeps the explanations of its first run, because reports quote no later run.
-    pub(super) outcomes: Vec<Checks>,
-    /// Finds an outcome by its [`Checks::essence`] while runs are added.
+    pub(super) outcomes: Vec<Findings>,
+    /// Finds an outcome by its [`essence`] while runs are added.
     outcome_indices: ChunkMap<Vec<(&'static str, Kind, String)>, usize>,
     /// For each run, an index into `outcomes`.
     pub(super) runs: Vec<usize>,
@@ -68,16 +70,13 @@ impl Evidence {
             });
         }
         let current = self.points.last_mut().expect("the point was just added");
-        // Most runs pass all checks, like the run before, which spares them the findings.
-        let is_same = |index: &usize| run.findings.is_empty() && current.outcomes[*index].verdicts == run.checks;
-        let previous = current.runs.last().copied().filter(is_same);
-        let outcome = previous.unwrap_or_else(|| current.outcome_index(Checks::new(run.checks, &run.findings)));
+        let outcome = current.outcome_index(run.checks);
         current.runs.push(outcome);
         current.notes.add_run(run.notes);
         if plan.pools_latencies() {
             current.latencies.push(run.latencies);
         } else if plan.window_margins().is_some() {
-            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
+            current.latencies.push(Latencies::select(Cow::Owned(run.latencies), LatencyScope::Window).into_owned());
         }
     }
 
@@ -99,13 +98,9 @@ impl Evidence {
         self.points.binary_search_by_key(&point, |evidence| evidence.point).ok().map(|index| &self.points[index])
     }
 
-    pub(super) fn checks(&self, point: u64, row: u64) -> Option<&Checks> {
+    pub fn checks(&self, point: u64, row: u64) -> Option<&Findings> {
         let evidence = self.of_point(point)?;
         evidence.outcomes.get(evidence.outcome_of(row)?)
-    }
-
-    pub fn check_verdicts(&self, point: u64, row: u64) -> Option<&[(&'static str, quorate_check::Verdict)]> {
-        Some(&self.checks(point, row)?.verdicts)
     }
 
     /// `None` if an earlier release stored the row.
@@ -160,13 +155,15 @@ impl PointEvidence {
         Some(row.checked_sub(self.first_row)? as usize).filter(|index| *index < self.runs.len())
     }
 
-    fn outcome_index(&mut self, checks: Checks) -> usize {
+    fn outcome_index(&mut self, checks: Findings) -> usize {
         let names = self.node_names.as_deref().unwrap_or_default();
         // Most runs have the outcome of the run before, which spares them the look-up.
-        if let Some(previous) = self.runs.last().filter(|index| self.outcomes[**index].essence(names).eq(checks.essence(names))) {
+        if let Some(previous) =
+            self.runs.last().filter(|index| essence(&self.outcomes[**index], names).eq(essence(&checks, names)))
+        {
             return *previous;
         }
-        let key = checks.essence(names).map(|(name, kind, reason)| (name, kind, reason.to_string())).collect();
+        let key = essence(&checks, names).map(|(name, kind, reason)| (name, kind, reason.to_string())).collect();
         *self.outcome_indices.entry(key).or_insert_with(|| {
             self.outcomes.push(checks);
             self.outcomes.len() - 1
@@ -179,7 +176,7 @@ impl PointEvidence {
             "first_row": self.first_row,
             "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
             "node_names": self.node_names,
-            "outcomes": self.outcomes.iter().map(Checks::to_json).collect::<Value>(),
+            "outcomes": self.outcomes.iter().map(findings::to_json).collect::<Value>(),
             "runs": format_repetitions(&self.runs),
             "notes": self.notes.to_json(),
             "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
@@ -189,7 +186,7 @@ impl PointEvidence {
     }
 
     fn from_json(stored: &Value, rows_left: &mut usize) -> Option<PointEvidence> {
-        let outcomes = parse_list(&stored["outcomes"], Checks::from_json)?;
+        let outcomes = parse_list(&stored["outcomes"], findings::from_json)?;
         let runs = parse_repetitions(&stored["runs"], outcomes.len(), *rows_left)?;
         *rows_left -= runs.len();
         let notes =

@@ -1,14 +1,16 @@
 //! Groups the runs of a sweep that failed or are undecided, by their check and the kind of its message.
 
-use super::checks::{Checks, Kind, Pattern, kind_of};
+use super::checks::{Kind, Pattern, kind_of};
 use super::evidence::PointEvidence;
 use super::{Evidence, Manifest, Rows};
-use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_harness::judge::{Finding, Status};
-use quorate_run::measure::RunNotes;
-use quorate_run::run::{has_only_rate_expectations, status_of_check};
-use quorate_scenario::expect::{Censoring, Claim, Expectation, RunResults, VerdictStatus};
+use quorate_harness::job::Findings;
+use quorate_harness::judge::Status;
+use quorate_harness::judge::describe;
+use quorate_run::judge::has_only_rate_expectations;
+use quorate_run::value::RunNotes;
+use quorate_scenario::expect::{Claim, Expectation, RunResults, VerdictStatus};
+use quorate_scenario::metrics::Value;
 use std::cmp::Reverse;
 
 /// Bounds the memory. Further kinds of message share one group for each check.
@@ -40,11 +42,10 @@ pub struct FailureGroups {
 }
 
 /// What a run has to say about one check or expectation.
-#[derive(Clone)]
 struct Problem<'e> {
     verdict: VerdictStatus,
     check: &'e str,
-    message: &'e str,
+    message: String,
     /// `None` if the message may be that of an earlier run.
     kind: Option<Kind>,
 }
@@ -72,19 +73,20 @@ impl FailureGroups {
             let expected: Vec<(&Expectation, _)> = expected.map(|one| (one, one.claim.judge_run(&run))).collect();
             let verdicts = of_checks.iter().map(|problem| problem.verdict).chain(expected.iter().map(|(_, verdict)| *verdict));
             let Some(worst) = verdicts.max().filter(|worst| *worst != VerdictStatus::Held) else { continue };
-            of_checks.iter().filter(|problem| problem.verdict == worst).for_each(|problem| self.add(row, problem.clone()));
+            of_checks.iter().filter(|problem| problem.verdict == worst).for_each(|problem| self.add(row, problem));
             for (expectation, _) in expected.into_iter().filter(|(_, verdict)| *verdict == worst) {
                 let observed = expectation.judge_one(&run).observed;
                 let message = format!("{observed}; expected {}", expectation.text.trim());
                 let status = if worst == VerdictStatus::Failed { Status::Violated } else { Status::Undecided };
                 let kind = Some((status, Pattern::of(&observed, &[])));
-                self.add(row, Problem { verdict: worst, check: &expectation.name, message: &message, kind });
+                self.add(row, &Problem { verdict: worst, check: &expectation.name, message, kind });
             }
         }
     }
 
-    fn add(&mut self, row: u64, Problem { verdict, check, message, kind }: Problem<'_>) {
-        let mut key = (verdict, check.to_string(), kind);
+    fn add(&mut self, row: u64, problem: &Problem<'_>) {
+        let Problem { verdict, check, ref message, ref kind } = *problem;
+        let mut key = (verdict, check.to_string(), kind.clone());
         if self.groups.len() >= GROUPS_MAX && !self.indices.contains_key(&key) {
             key.2 = None;
         }
@@ -106,11 +108,11 @@ impl FailureGroups {
 }
 
 /// Leaves out the checks that the scenario allows to fail at some rate.
-fn problems_of_checks<'e>(evidence: &'e PointEvidence, checks: &'e Checks) -> Vec<Problem<'e>> {
-    let problems = checks.verdicts.iter().zip(&checks.findings).map(|((check, verdict), finding)| {
+fn problems_of_checks<'e>(evidence: &'e PointEvidence, checks: &'e Findings) -> Vec<Problem<'e>> {
+    let problems = checks.iter().map(|finding| {
         let has_kind = evidence.node_names.is_some() || finding.status != Status::Violated;
         let kind = has_kind.then(|| kind_of(finding, evidence.node_names.as_deref().unwrap_or_default()));
-        Problem { verdict: status_of_check(verdict), check, message: verdict.evidence(), kind }
+        Problem { verdict: VerdictStatus::of_finding(finding), check: finding.check, message: describe(finding), kind }
     });
     let binding = problems.filter(|problem| !has_only_rate_expectations(&evidence.expectations, problem.check));
     binding.filter(|problem| problem.verdict != VerdictStatus::Held).collect()
@@ -120,7 +122,7 @@ struct StoredRun<'r> {
     manifest: &'r Manifest,
     rows: &'r Rows,
     index: usize,
-    checks: &'r Checks,
+    checks: &'r Findings,
     notes: RunNotes,
 }
 
@@ -129,15 +131,11 @@ impl RunResults for StoredRun<'_> {
         self.rows.values[self.manifest.columns.iter().position(|column| column.name == name)?].value(self.index)
     }
 
-    fn check(&self, name: &str) -> Option<&Verdict> {
-        self.checks.verdicts.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    fn findings(&self) -> &Findings {
+        self.checks
     }
 
-    fn censoring(&self, metric: &str) -> Option<Censoring> {
-        self.notes.censored.iter().find(|(name, _)| **name == *metric).map(|(_, censoring)| *censoring)
-    }
-
-    fn known_findings(&self) -> &[Finding] {
-        &self.checks.findings
+    fn inexact_value(&self, name: &str) -> Option<Value> {
+        self.notes.value(name)
     }
 }

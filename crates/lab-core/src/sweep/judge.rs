@@ -1,18 +1,21 @@
 //! Judges a point of a sweep from its stored rows and evidence, as `quorate run --seeds` judges the same runs.
 
+use super::stored_checks::{NOT_STORED, infer_checks, needs_evidence};
 use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointSummary};
-use quorate_check::Verdict;
 use quorate_engine::collections::ChunkSet;
-use quorate_run::measure::{Distribution, MARK, RunNotes, RunRow};
-use quorate_run::run::judgement::{Finding, Judgement};
-use quorate_run::run::run_set::RunSet;
-use quorate_run::run::{OperationLatencies, Overloaded, SpillFile, Unanswered};
+use quorate_run::estimate::Distribution;
+use quorate_run::estimate::columns::SpillFile;
+use quorate_run::judge::RunSet;
+use quorate_run::judge::{ExpectationResult, Judgement};
+use quorate_run::run::OperationLatencies;
+use quorate_run::value::{MARK, RunNotes};
+use quorate_run::value::{Overloaded, Unanswered};
 use quorate_scenario::expect::{
     Claim, Comparator, Comparison, Expectation, ExpectationVerdict, MetricRef, NotApplied, Statistic, StoppingRule, Subject,
     VerdictStatus,
 };
-use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::metrics::{Meaning, Unit};
 use quorate_scenario::statistics::LatencyScope;
 use std::io;
 use std::ops::{Deref, DerefMut};
@@ -37,7 +40,7 @@ pub struct PointVerdict {
     pub anomalies: Vec<&'static str>,
     pub(crate) not_applied: Vec<NotApplied>,
     /// The values of the bounds that do not apply. Their verdicts mean nothing.
-    pub only_measured: Vec<Finding>,
+    pub only_measured: Vec<ExpectationResult>,
     /// The metrics whose summary does not tell what their runs have noted.
     pub(crate) qualified_metrics: ChunkSet<Arc<str>>,
     /// The metrics that the fixed time of a fault may bias.
@@ -74,10 +77,6 @@ pub struct PointJudge<'e> {
     lacks_evidence: bool,
 }
 
-/// Stands for all checks of a run whose evidence is missing.
-const ALL_CHECKS: &str = "checks";
-const NOT_STORED: &str = "the release that wrote this sweep did not store enough to tell";
-
 impl<'e> PointJudge<'e> {
     /// `expectations` are those that apply at the point. Keeps about `memory_bytes` of values in memory, and writes the rest to
     /// `file`.
@@ -88,7 +87,7 @@ impl<'e> PointJudge<'e> {
         memory_bytes: usize,
         file: impl SpillFile + 'static,
     ) -> PointJudge<'e> {
-        let runs = RunSet::new(expectations, None, memory_bytes, Box::new(file));
+        let runs = RunSet::new(expectations, memory_bytes, Box::new(file));
         let cursor = RowCursor::new(manifest, point, |name| runs.needs(name));
         let (not_applied, qualified_metrics, shifted_metrics, lacks_notes, lacks_evidence) = Default::default();
         PointJudge {
@@ -162,7 +161,7 @@ impl<'e> PointJudge<'e> {
             anomalies: held.filter(|check| check.unpromised_violation().is_some()).map(|check| check.name).collect(),
             judgement,
             lacks_evidence: self.lacks_evidence,
-            window_latencies: self.runs.pooled_latencies(LatencyScope::Window)?.filter(|_| !self.lacks_evidence),
+            window_latencies: OperationLatencies::of_set(&self.runs, LatencyScope::Window)?.filter(|_| !self.lacks_evidence),
             window_unanswered: None,
             overloaded: None,
             not_applied: self.not_applied,
@@ -175,36 +174,15 @@ impl<'e> PointJudge<'e> {
     }
 }
 
-/// Infers the checks of a run from the verdict of its row, which combines them with the bounds that one run can decide.
-fn infer_checks(expectations: &[Expectation], run: &RunRow) -> Vec<(&'static str, Verdict)> {
-    let claims = || expectations.iter().map(|expectation| &expectation.claim);
-    let may_explain_failure = |claim: &Claim| {
-        let is_missed_bound = claim.metric().is_some() && claim.judge_run(run) == VerdictStatus::Failed;
-        needs_evidence(claim, run) || is_missed_bound && !claim.needs_several_runs()
-    };
-    let each_check = if run.verdict == VerdictStatus::Held { Verdict::Ok } else { Verdict::Unknown(NOT_STORED.to_string()) };
-    let all_checks = match run.verdict == VerdictStatus::Failed && !claims().any(may_explain_failure) {
-        true => Verdict::Violation("a check failed".to_string()),
-        false => each_check.clone(),
-    };
-    claims().filter_map(Claim::check).map(|name| (name, each_check.clone())).chain([(ALL_CHECKS, all_checks)]).collect()
-}
-
-/// Whether the metrics of a row alone say nothing about the claim.
-fn needs_evidence(claim: &Claim, run: &RunRow) -> bool {
-    let is_stored = |name: &Arc<str>| run.slices.iter().any(|(stored, _)| stored == name);
-    matches!(claim, Claim::Compare(_)) && !claim.metric().is_some_and(|metric| is_stored(&metric.name))
-}
-
 impl PointVerdict {
     /// Adds what only the summary of all metrics shows: overload and unanswered operations.
     #[must_use]
     pub fn with_unanswered(mut self, manifest: &Manifest, summary: &PointSummary) -> PointVerdict {
         self.overloaded = summary.overloaded(manifest);
         self.window_unanswered = summary.unanswered(LatencyScope::Window, manifest);
-        // Without notes, only its name shows that a missing value is a wait that the run outlasted.
+        // Without notes, only the meaning shows that a missing value is a wait that the run outlasted.
         for (column, metric) in manifest.columns.iter().zip(&summary.metrics).filter(|_| self.lacks_notes) {
-            if metrics::is_censored(&column.name) && metric.as_ref().is_some_and(|metric| metric.values < summary.runs) {
+            if column.meaning.is_wait && metric.as_ref().is_some_and(|metric| metric.values < summary.runs) {
                 self.qualified_metrics.insert(column.name.as_str().into());
             }
         }
@@ -214,9 +192,9 @@ impl PointVerdict {
     /// Counts a comparison with other runs among the expectations of the point.
     pub fn add_comparison(&mut self, name: &str, text: &str, standing: VerdictStatus, observed: String) {
         // No claim can state a comparison. This one only says that no single run decides it.
-        let subject = Subject::Statistic(Statistic::Mean, MetricRef::metric("comparison", Unit::Count));
+        let subject = Subject::Statistic(Statistic::Mean, MetricRef::new("comparison", Unit::Count, Meaning::PLAIN));
         let claim = Claim::Compare(Comparison { subject, comparator: Comparator::AtMost, bound: 0.0, confidence: None });
-        self.findings.push(Finding {
+        self.findings.push(ExpectationResult {
             expectation: Expectation { name: name.to_string(), text: text.to_string(), claim },
             is_declared: true,
             verdict: ExpectationVerdict { standing, observed, ..ExpectationVerdict::default() },
@@ -250,7 +228,7 @@ impl PointVerdict {
 
     /// The index of the first run that fails the point by itself. `None` if only statistics over the runs failed.
     pub fn decisive_run(&self) -> Option<usize> {
-        let holds_for_each_run = |finding: &&Finding| {
+        let holds_for_each_run = |finding: &&ExpectationResult| {
             matches!(finding.expectation.claim, Claim::Check(_) | Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }))
         };
         self.findings.iter().filter(holds_for_each_run).filter_map(|finding| finding.verdict.first_failed).min()

@@ -5,9 +5,9 @@ use super::grid::value_indices;
 use super::{Axis, Column, Partitioning, settings};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
+use quorate_run::stored::declarations;
 #[cfg(test)]
 use quorate_scenario::metrics::Unit;
-use quorate_scenario::metrics::{parse_unit, unit_name};
 use serde_json::{Value, json};
 
 /// The format version of `sweep.json` and of the part files.
@@ -103,7 +103,6 @@ impl Manifest {
             Some(labels) => json!({ "key": axis.key, "values": axis.values, "labels": labels }),
             None => json!({ "key": axis.key, "values": axis.values }),
         };
-        let column = |column: &Column| json!({ "name": column.name, "unit": unit_name(column.unit) });
         json!({
             "format": FORMAT,
             "quorate": self.quorate,
@@ -117,7 +116,7 @@ impl Manifest {
             "rows": self.partitioning.rows,
             "rows_per_part": self.partitioning.rows_per_part,
             "parts": self.partitioning.parts(),
-            "columns": self.columns.iter().map(column).collect::<Vec<_>>(),
+            "columns": self.columns.iter().map(|column| declarations::to_json(&column.metric())).collect::<Vec<_>>(),
         })
     }
 
@@ -148,8 +147,7 @@ impl Manifest {
             let labels = labels.as_object()?.iter().map(|(name, label)| Some((name.clone(), text(label)?)));
             Some(Axis { labels: Some(labels.collect::<Option<_>>()?), ..unlabelled })
         };
-        let column =
-            |column: &Value| Some(Column { name: text(column.get("name")?)?, unit: parse_unit(column.get("unit")?.as_str()?)? });
+        let column = |column: &Value| Some(Column::of(&declarations::from_json(column)?));
         Some(Manifest {
             quorate: text(document.get("quorate")?)?,
             plan: Digest(u128::from_str_radix(document.get("plan")?.as_str()?, 16).ok()?),
@@ -183,7 +181,11 @@ impl Manifest {
             "vary" => format!("vary: {} there, {} here", describe_axes(other), describe_axes(self)),
             key => format!("{key}: {} there, {} here", there[key], here[key]),
         };
-        let differs = |key: &&str| if *key == "vary" { !self.has_grid_of(other) } else { here[*key] != there[*key] };
+        let differs = |key: &&str| match *key {
+            "vary" => !self.has_grid_of(other),
+            "columns" => self.columns != other.columns,
+            key => here[key] != there[key],
+        };
         let mut differences: Vec<String> = keys.into_iter().filter(differs).map(describe).collect();
         if differences.is_empty() && self.plan != other.plan {
             differences.push("the content of the scenario, or of a file that it refers to, differs".to_string());
@@ -214,7 +216,7 @@ impl Manifest {
             axes,
             seeds,
             first_seed,
-            columns: units.iter().enumerate().map(|(index, unit)| Column { name: index.to_string(), unit: *unit }).collect(),
+            columns: units.iter().enumerate().map(|(index, unit)| Column::plain(&index.to_string(), *unit)).collect(),
             partitioning: Partitioning::new(points as u64 * seeds, 5),
         }
     }

@@ -23,6 +23,7 @@ mod quantities;
 mod range;
 mod rows;
 mod shared_runs;
+mod stored_checks;
 mod stored_notes;
 pub mod stored_rows;
 pub(crate) mod summary;
@@ -40,7 +41,6 @@ pub use manifest::{FORMAT, Manifest, ManifestError};
 pub use partitioning::{Partitioning, Shard, format_ranges};
 pub use print::{point_verdicts_html, to_markdown, verdicts_html};
 pub use quantities::QuantityColumn;
-pub(crate) use quorate_run::run::judgement::Finding;
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};
 pub(crate) use verdicts::not_applied_note;
@@ -48,9 +48,10 @@ pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdi
 
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
-use quorate_run::measure::{RunNotes, RunRow};
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{PhaseProbe, RunFailure, RunReport, simulate};
+use quorate_run::stored::notes::presumed_notes;
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::plan::distribution::Distribution;
@@ -257,9 +258,8 @@ impl Sweep {
             seed,
             digest: rows.digests[index],
             verdict: rows.verdicts[index],
-            checks: checks.verdicts.clone(),
-            findings: checks.findings.clone(),
-            notes: evidence.notes(point, row).unwrap_or_else(|| RunNotes::of_earlier_release(Some(plan))),
+            checks: checks.clone(),
+            notes: evidence.notes(point, row).unwrap_or_else(|| presumed_notes(Some(plan))),
             metrics: quorate_scenario::metrics::for_protocol(plan.protocol.0)
                 .map(|metric| metric.name)
                 .zip(&mut values)

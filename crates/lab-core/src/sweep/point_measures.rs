@@ -2,10 +2,11 @@
 
 use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointVerdict};
-use quorate_run::measure::{Estimate, Measure, RunRow};
-use quorate_run::run::SpillFile;
-use quorate_run::run::run_set::RunSet;
-use quorate_scenario::expect::{MetricRef, Statistic, VerdictStatus};
+use quorate_run::estimate::columns::SpillFile;
+use quorate_run::estimate::{Estimate, Measure};
+use quorate_run::judge::RunSet;
+use quorate_run::value::RunRow;
+use quorate_scenario::expect::{Statistic, VerdictStatus};
 
 use std::io;
 
@@ -32,8 +33,7 @@ impl PointMeasures {
     pub fn qualified_in(manifest: &Manifest, verdict: &PointVerdict) -> Option<PointMeasures> {
         let is_named = |name: &str| verdict.qualified_metrics.contains(name) || verdict.shifted_metrics.contains(name);
         let columns = manifest.columns.iter().filter(|column| is_named(&column.name));
-        let metrics = columns.map(|column| MetricRef::stored(&column.name, column.unit));
-        let measures: Vec<Measure> = metrics.map(|metric| Measure::of_metric(Statistic::Mean, &metric, None)).collect();
+        let measures = Vec::from_iter(columns.map(|column| Measure::of_metric(Statistic::Mean, &column.metric())));
         (!measures.is_empty()).then_some(PointMeasures { point: verdict.point, measures, keys: Vec::new() })
     }
 
@@ -56,8 +56,8 @@ impl PointMeasures {
 
     /// Keeps about `memory_bytes` of values in memory, and writes the rest to `file`.
     pub fn into_estimator(self, manifest: &Manifest, memory_bytes: usize, file: impl SpillFile + 'static) -> PointEstimator {
-        let (mut runs, measure_count) = (RunSet::new(&[], None, memory_bytes, Box::new(file)), self.measures.len());
-        self.measures.into_iter().for_each(|measure| runs.add_measure(measure, None));
+        let (mut runs, measure_count) = (RunSet::new(&[], memory_bytes, Box::new(file)), self.measures.len());
+        self.measures.into_iter().for_each(|measure| runs.add_measure(measure));
         let mut cursor = RowCursor::new(manifest, self.point, |name| runs.needs(name));
         let keys = self.keys.into_iter().filter(|(name, _)| runs.needs(name));
         cursor.run.metrics = runs.needs(FAILED).then_some((FAILED, None)).into_iter().chain(keys).collect();

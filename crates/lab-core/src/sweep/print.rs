@@ -3,17 +3,19 @@
 
 use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
-use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
-use quorate_run::measure::{Distribution, Estimate, MARK, Statistics};
+use super::{Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
+use quorate_run::estimate::{Distribution, Estimate, Statistics};
+use quorate_run::judge::ExpectationResult;
 use quorate_run::report::grid::{Footnotes, Grid, csv_line, finite_cell};
 use quorate_run::report::html;
 use quorate_run::report::text::window::{describe_pooled, omission};
-use quorate_run::run::{Overloaded, Unanswered};
+use quorate_run::value::MARK;
+use quorate_run::value::{Overloaded, Unanswered};
 use quorate_scenario::escape;
 use quorate_scenario::expect::NotApplied;
 use quorate_scenario::metrics::unit_name;
 use quorate_scenario::numbers::{format_count, format_value};
-use quorate_scenario::statistics::{Interval, LatencyScope, MeanMethod};
+use quorate_scenario::statistics::{Interval, MeanMethod};
 
 /// The columns of `summary.csv` between the keys and `overloaded`.
 const CSV_FIELDS: &str = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
@@ -128,7 +130,7 @@ fn grid_of_findings(manifest: &Manifest, verdicts: &[PointVerdict]) -> Grid {
     grid.verdict_column = Some(manifest.axes.len() + 3);
     for point in verdicts {
         let settings = manifest.settings(point.point).into_iter().map(|(_, value)| value);
-        let findings = point.findings.iter().map(|Finding { expectation, verdict, .. }| {
+        let findings = point.findings.iter().map(|ExpectationResult { expectation, verdict, .. }| {
             [expectation.name.as_str(), expectation.text.trim(), verdict.standing.name(), &verdict.observed]
         });
         let verdict = point.qualified_verdict();
@@ -164,7 +166,7 @@ fn grid_of_metric(manifest: &Manifest, index: usize, points: &[PointSummary], ve
         true => String::new(),
         false => format!(" ({} to {})", format_end(low, format), format_end(high, format)),
     };
-    let scope = Unanswered::affects(&column.name).then(|| LatencyScope::of_metric(&column.name));
+    let scope = column.meaning.latency_scope();
     let mut footnotes = Footnotes::default();
     let headings = ["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max", "unanswered, not included"];
     let mut grid = grid_of_points(manifest, &headings, points, |point| {

@@ -2,8 +2,8 @@
 
 use super::{Axis, Manifest};
 use quorate_engine::collections::ChunkMap;
-use quorate_run::measure::RunRow;
 use quorate_run::run::RunFailure;
+use quorate_run::value::RunRow;
 use quorate_scenario::plan::Plan;
 use std::sync::{Arc, OnceLock};
 

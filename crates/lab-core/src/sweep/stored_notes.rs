@@ -3,7 +3,7 @@
 
 use super::evidence::{format_repetitions, parse_list, parse_repetitions};
 use quorate_engine::collections::ChunkMap;
-use quorate_run::measure::RunNotes;
+use quorate_run::value::RunNotes;
 use serde_json::{Value, json};
 use std::mem::take;
 
@@ -32,7 +32,7 @@ fn notes_json(notes: &RunNotes) -> Value {
 impl StoredNotes {
     pub(super) fn add_run(&mut self, mut notes: RunNotes) {
         // Reading them back groups the marks by metric.
-        notes.group_marks();
+        notes.group();
         self.starts.push(self.numbers.len());
         notes.for_each_number(|number| self.numbers.push(take(number)));
         let index = self.index_of(notes);
@@ -103,12 +103,16 @@ fn count_numbers(shape: &mut RunNotes) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_scenario::omissions::{Omission, Share, ShareKind};
+    use quorate_run::value::{Note, NoteKind, RunNote, Subject};
 
     fn notes(count: u64) -> RunNotes {
-        let idle = |total| Omission::Share(Share { kind: ShareKind::IdleTraffic, count, total });
-        let waits = Omission::UnfinishedWaits { count, total: 7, oldest: count.is_multiple_of(2).then_some(count) };
-        RunNotes { omissions: vec![("b".into(), idle(900)), ("a".into(), idle(901)), ("b".into(), waits)], ..RunNotes::default() }
+        let idle = |total| Note { count, total, ..Note::of(NoteKind::IdleTraffic) };
+        let waits = Note::unfinished_waits(count, 7, count.is_multiple_of(2).then_some(count));
+        let of_metric =
+            |(name, note): (&str, Note)| RunNote { subject: Subject::Metric(name.into()), note, detail: String::new() };
+        let mut notes = RunNotes::default();
+        notes.notes.extend([("b", idle(900)), ("a", idle(901)), ("b", waits)].map(of_metric));
+        notes
     }
 
     #[test]
@@ -119,7 +123,11 @@ mod tests {
         stored.append(later);
         let loaded = StoredNotes::from_json(&stored.to_json(), 100).unwrap();
         assert_eq!(loaded.shapes.len(), 2);
-        (0..100).for_each(|run| assert_eq!(loaded.of_run(run), RunNotes::from_json(&notes_json(&notes(run as u64)))));
+        for run in 0..100 {
+            let mut expected = notes(run as u64);
+            expected.group();
+            assert_eq!(loaded.of_run(run), Some(expected));
+        }
     }
 
     #[test]

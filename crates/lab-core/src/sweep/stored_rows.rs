@@ -1,7 +1,8 @@
 //! Turns the stored rows of a sweep back into runs, for whatever judges or measures them.
 
-use super::{Cells, Evidence, Manifest, Rows};
-use quorate_run::measure::{RunNotes, RunRow};
+use super::{Cell, Cells, Evidence, Manifest, Rows};
+use quorate_run::stored::notes::presume_waits;
+use quorate_run::value::{RunNotes, RunRow};
 use std::io;
 use std::sync::Arc;
 
@@ -22,6 +23,8 @@ pub(crate) struct RowCursor {
     point: u64,
     /// For each of `run.slices`, its index in the manifest.
     pub(crate) columns: Vec<usize>,
+    /// For each of `run.slices`, its name if it is a wait.
+    waits: Vec<Option<String>>,
     pub(crate) run: RunRow,
 }
 
@@ -30,7 +33,9 @@ impl RowCursor {
     pub(crate) fn new(manifest: &Manifest, point: u64, is_needed: impl Fn(&str) -> bool) -> RowCursor {
         let columns: Vec<usize> = (0..manifest.columns.len()).filter(|index| is_needed(&manifest.columns[*index].name)).collect();
         let slices = columns.iter().map(|index| (Arc::from(manifest.columns[*index].name.as_str()), None)).collect();
-        RowCursor { point, columns, run: RunRow { seed: manifest.first_seed, slices, ..RunRow::default() } }
+        let declared = columns.iter().map(|index| &manifest.columns[*index]);
+        let waits = declared.map(|column| column.meaning.is_wait.then(|| column.name.clone())).collect();
+        RowCursor { point, columns, waits, run: RunRow { seed: manifest.first_seed, slices, ..RunRow::default() } }
     }
 
     /// Visits the run of each row, with whether its checks were stored. The block must follow the previous one.
@@ -43,6 +48,8 @@ impl RowCursor {
         let position = |needed: &usize| columns.iter().position(|column| column == needed).expect("a needed column is missing");
         let cells: Vec<&Cells> = self.columns.iter().map(|needed| &rows.values[position(needed)]).collect();
         let evidence = evidence.and_then(|evidence| evidence.of_point(self.point));
+        let waits = self.waits.iter().zip(&cells).filter_map(|(name, cells)| Some((name.as_deref()?, cells)));
+        let waits = waits.filter(|(_, cells)| !matches!(cells, Cells::Constant { cell: Cell::MISSING, .. }));
         let (run, mut current_outcome) = (&mut self.run, None);
         for (index, verdict) in rows.verdicts.iter().enumerate() {
             run.verdict = *verdict;
@@ -51,13 +58,16 @@ impl RowCursor {
             if let Some((evidence, index)) = stored {
                 let outcome = evidence.runs[index];
                 if current_outcome.replace(outcome) != Some(outcome) {
-                    run.checks.clone_from(&evidence.outcomes[outcome].verdicts);
-                    run.findings.clone_from(&evidence.outcomes[outcome].findings);
+                    run.checks.clone_from(&evidence.outcomes[outcome]);
                 }
                 evidence.latencies.get(index).into_iter().for_each(|latencies| run.latencies.clone_from(latencies));
             }
-            let notes = stored.and_then(|(evidence, index)| evidence.notes.of_run(index));
-            run.notes = notes.unwrap_or_else(|| assumed_notes.clone());
+            if let Some(notes) = stored.and_then(|(evidence, index)| evidence.notes.of_run(index)) {
+                run.notes = notes;
+            } else {
+                run.notes.clone_from(assumed_notes);
+                presume_waits(run, waits.clone().map(|(name, _)| name));
+            }
             visit(run, stored.is_some())?;
             run.seed = run.seed.wrapping_add(1);
         }

@@ -4,7 +4,7 @@
 use super::column_totals::{ColumnTotals, Ranks};
 use super::{Cells, Manifest, Rows};
 use quorate_engine::collections::ChunkMap;
-use quorate_run::run::{Overloaded, Unanswered};
+use quorate_run::value::{Overloaded, Unanswered};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::statistics::{Interval, LatencyScope, MeanMethod, Quantile};
 

@@ -1,12 +1,14 @@
 //! Formats the verdicts on the points of a sweep as text, CSV and JSON.
 
 use super::quantities::{CsvQuantities, quantities_json};
-use super::{Finding, Manifest, PointVerdict};
+use super::{Manifest, PointVerdict};
 use quorate_engine::collections::ChunkMap;
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::estimate::Estimate;
+use quorate_run::judge::ExpectationResult;
 use quorate_run::report::grid::{Grid, csv_line, finite_cell};
 use quorate_run::report::json::pooled_latencies_json;
 use quorate_run::report::text::window::{describe_pooled, omission};
+use quorate_run::value::MARK;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{NotApplied, VerdictStatus};
 use quorate_scenario::numbers::count_with_noun;
@@ -66,7 +68,7 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
         if let Some(latencies) = &point.window_latencies {
             text += &format!("  window.latency {}{}\n", describe_pooled(latencies), omission(point.window_unanswered));
         }
-        for Finding { expectation, verdict, .. } in &point.findings {
+        for ExpectationResult { expectation, verdict, .. } in &point.findings {
             text +=
                 &format!("  {:9}  {}: {}\n", verdict.standing.name(), one_line(&expectation.name), one_line(&verdict.observed));
         }
@@ -99,7 +101,7 @@ pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String
         if point.findings.is_empty() && point.not_applied.is_empty() {
             add_row([""; 7], None);
         }
-        for Finding { expectation, is_declared, verdict, estimate } in &point.findings {
+        for ExpectationResult { expectation, is_declared, verdict, estimate } in &point.findings {
             let name = if *is_declared { expectation.name.as_str() } else { "" };
             let value = estimate.as_ref().map_or_else(|| finite_cell(verdict.value), Estimate::csv_value);
             let interval = estimate.as_ref().map_or(verdict.interval, |estimate| estimate.of_all_runs().interval);
@@ -166,7 +168,7 @@ fn split_cells(line: &str) -> Vec<String> {
 impl PointVerdict {
     /// The expectations have the same fields as in the report of `quorate run --seeds`.
     pub fn to_json(&self, manifest: &Manifest) -> Value {
-        let finding_json = |finding: &Finding| {
+        let finding_json = |finding: &ExpectationResult| {
             let mut entry = finding.to_json(manifest.first_seed);
             // In a sweep, the estimate follows the interval.
             entry.as_object_mut().and_then(|keys| keys.shift_insert(6, "estimate".to_string(), keys["estimate"].clone()));

@@ -5,7 +5,7 @@ use super::counted::{CountedMessages, MeasuredPart};
 use super::plan::PlannedCell;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Job, MUSEUM_COLUMNS, TablePlan};
-use quorate_run::measure::Measure;
+use quorate_run::estimate::Measure;
 use quorate_run::run::RunFailure;
 use quorate_scenario::expect::{Aggregate, Statistic, VerdictStatus};
 use quorate_scenario::units::quoted;

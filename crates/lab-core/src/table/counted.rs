@@ -2,9 +2,10 @@
 
 use crate::why::bill::BillSubject;
 use quorate_engine::{OpId, Time};
-use quorate_run::run::{RunFailure, answered_operations, simulate};
+use quorate_run::run::{RunFailure, simulate};
 use quorate_scenario::expect::{MessageFilter, MetricRef, MetricSource};
 use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::analysis::operations::answered_operations;
 use quorate_scenario::numbers::{count_with_noun, format_count, format_value};
 use quorate_scenario::plan::Plan;
 

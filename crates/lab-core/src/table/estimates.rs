@@ -1,8 +1,9 @@
 //! What the [`Estimate`]s of its cells mean for the outputs of a [`TableReport`].
 
 use super::{Cell, RowReport, TableReport};
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::estimate::Estimate;
 use quorate_run::report::grid::Footnotes;
+use quorate_run::value::MARK;
 
 impl TableReport {
     /// The source of CSV and JSON. Values have no marks, and one that falls on an unfinished run is missing.
@@ -25,7 +26,7 @@ impl TableReport {
         let mut footnotes = Footnotes::default();
         for RowReport { name, cells, .. } in self.rows.iter().filter(|row| row.name.contains(name_filter)) {
             let estimates: Vec<Estimate> = cells.iter().filter_map(|cell| cell.estimate.clone()).collect();
-            let unfinished = estimates.iter().filter(|estimate| estimate.reading().is_never());
+            let unfinished = estimates.iter().filter(|estimate| estimate.is_unfinished());
             unfinished.for_each(|estimate| footnotes.add(name, format!("{} is not drawn", estimate.text())));
             Estimate::pooled_notes(&estimates).into_iter().for_each(|note| footnotes.add(name, note));
         }

@@ -9,8 +9,8 @@ use super::scenarios::ScenarioList;
 use super::{Basis, Bug, RunSettings, Table};
 use crate::explore::{ExploreRequest, Explored, explore};
 use crate::shrink::shrink;
-use quorate_run::measure::RunRow;
 use quorate_run::run::{RunFailure, Verify, run_seed};
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
 

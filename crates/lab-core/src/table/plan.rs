@@ -8,9 +8,11 @@ use super::{PerColumn, Setting, Table, TableScenario, TableScenarios, Tolerance,
 use crate::table::parse::UnparsedValue;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
-use quorate_run::measure::{Measure, RunRow};
+use quorate_run::estimate::Measure;
 use quorate_run::run::wanted::WantedMetrics;
-use quorate_run::run::{Overloaded, PhaseProbe, RunFailure};
+use quorate_run::run::{PhaseProbe, RunFailure};
+use quorate_run::value::Overloaded;
+use quorate_run::value::RunRow;
 use quorate_scenario::arithmetic::Quantity;
 use quorate_scenario::expect::Statistic;
 use quorate_scenario::expect::checks::SHARED;

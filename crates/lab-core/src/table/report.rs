@@ -8,14 +8,16 @@ use super::scenarios::SkipReason;
 use super::{Answer, Basis, museum};
 use super::{CellSetting, ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, Setting, SourceKind};
 use quorate_engine::outcome::Digest;
-use quorate_run::measure::{Estimate, MissingRule, RunRow, Statistics};
-use quorate_run::run::run_set::{NO_IO, RunSet};
-use quorate_run::run::{CheckSummary, Overloaded, digest_of_runs, summarise_checks};
-use quorate_scenario::expect::{Rigour, VerdictStatus, in_unit, unit_of};
-use quorate_scenario::metrics;
+use quorate_run::estimate::{Estimate, Statistics};
+use quorate_run::judge::{CheckSummary, summarise_checks};
+use quorate_run::judge::{NO_IO, RunSet};
+use quorate_run::run::digest_of_runs;
+use quorate_run::value::Overloaded;
+use quorate_run::value::RunRow;
+use quorate_scenario::expect::{VerdictStatus, in_unit, unit_of};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::format_count;
-use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::Rigour;
 use quorate_scenario::statistics::{Interval, MeanMethod, Support, error_bar};
 
 /// With fewer seeds than the table asks for, a difference within the interval of this level may be chance.
@@ -212,9 +214,9 @@ impl TablePlan {
                 PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
-                    let (plain, estimate) = measured_cell(self, cell, runs);
-                    measurements.extend(self.nodes(index, column).map(f64::from).zip(plain.measured));
-                    qualified_cell(cell, plain, estimate)
+                    let measured = measured_cell(self, cell, runs);
+                    measurements.extend(self.nodes(index, column).map(f64::from).zip(measured.measured));
+                    measured
                 }
             });
         }
@@ -257,30 +259,29 @@ pub(super) fn skipped_cell(reason: &str) -> Cell {
 }
 
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
-fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, runs: &[RunRow]) -> (Cell, Estimate) {
+fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, runs: &[RunRow]) -> Cell {
     let scenario = &plan.scenarios[cell.runs.scenario];
-    let set = RunSet::in_memory(&[], Some((&cell.measure, Some(MissingRule::Unmet))), runs);
-    let unified = set.estimate(0).expect(NO_IO);
-    let estimate = set.statistics_by_rule(0, Rigour::REPORTED).expect(NO_IO);
+    let set = RunSet::in_memory(&[], Some(&cell.measure), runs);
+    let estimate = set.estimate(0).expect(NO_IO);
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(cell.note.clone());
     notes.extend(scenario.source.fixed_parameters.iter().map(|name| format!("this row has its own {name}")));
-    notes.extend(unified.notes());
+    notes.extend(estimate.notes());
     notes.extend(cell.measure.period().map(|period| format!("the values are per {period}")));
     let overloaded = Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical());
     notes.extend(overloaded.map(|overloaded| overloaded.to_string()));
-    notes.extend(match estimate.method {
+    notes.extend(match estimate.statistics.method {
         Some(MeanMethod::RoughStudent) => Some("the interval is rough: too few runs for Student's t".to_string()),
         Some(MeanMethod::Hoeffding) => Some("the interval is Hoeffding's: a few runs lie far from the others".to_string()),
         _ => None,
     });
-    let verdict = compare(cell, &estimate, || set.statistics_by_rule(0, Rigour::decisive(NOISE_LEVEL)).expect(NO_IO).interval);
-    if verdict == Some(CellVerdict::Undecided) {
+    let verdict = compare(cell, &estimate, || set.statistics(0, Rigour::decisive(NOISE_LEVEL), None).expect(NO_IO).interval);
+    if verdict == Some(CellVerdict::Undecided) && !estimate.is_unfinished() && !estimate.omits_unfinished() {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));
         notes.push(format!("too few seeds to decide: ran {ran} of the table's {wanted}"));
     } else {
-        notes.extend(describe_disagreement(cell, &estimate));
+        notes.extend(describe_disagreement(cell, &estimate.statistics));
     }
     let measured = Cell {
         verdict,
@@ -288,26 +289,16 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, runs: &[RunRow]) -> (Cel
             .claimed
             .map(|value| (value, cell.claimed_text.clone().unwrap_or_else(|| CellText::of_value(value, cell.measure.unit)))),
         closed_form: cell.closed_form,
-        measured: estimate.value,
-        interval: estimate.interval,
+        measured: estimate.number(),
+        interval: estimate.statistics.interval,
         unit: Some(cell.measure.unit),
         tolerance: cell.claimed.or(cell.closed_form).map(|_| cell.tolerance.clone()),
         notes,
         is_overloaded: overloaded.is_some(),
         ..base_cell
     };
-    (measured, unified)
-}
-
-/// Corrects the value and the verdict of a cell by its estimate, which accounts for unfinished runs.
-fn qualified_cell(planned: &MeasuredCell, mut cell: Cell, estimate: Estimate) -> Cell {
-    cell.verdict = compare_unified(planned, &estimate, cell.measured).or(cell.verdict);
-    if estimate.differs_from(cell.measured) {
-        cell.measured = estimate.reading().number();
-        cell.interval = estimate.statistics.interval;
-    }
-    cell.word = (!estimate.suffix().is_empty()).then(|| CellText::of_estimate(&cell, &estimate));
-    Cell { estimate: Some(estimate), ..cell }
+    let word = (!estimate.suffix().is_empty()).then(|| CellText::of_estimate(&measured, &estimate));
+    Cell { word, estimate: Some(estimate), ..measured }
 }
 
 /// Returns a cell with only its provenance and failed checks filled in.
@@ -333,36 +324,24 @@ pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[RunRow]) -> Ce
 }
 
 /// Compares with the claim, or with the closed form if there is no claim.
-fn compare(cell: &MeasuredCell, estimate: &Statistics, wide_interval: impl Fn() -> Option<Interval>) -> Option<CellVerdict> {
+fn compare(cell: &MeasuredCell, estimate: &Estimate, wide_interval: impl Fn() -> Option<Interval>) -> Option<CellVerdict> {
     let expected = cell.claimed.or(cell.closed_form)?;
-    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.standard_error_under(expected));
+    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.statistics.standard_error_under(expected));
     // With fewer seeds than the table asks for, a difference may be chance.
     let may_be_noise = || {
         cell.runs.seeds < cell.runs.seeds_in_file
             && wide_interval().is_none_or(|wide_interval| is_accepted(wide_interval.nearest(expected)))
     };
-    Some(match estimate.value {
+    // Longer runs could only raise a value that falls on an unfinished run.
+    let may_be_reached = |exceeded: f64| exceeded <= expected || is_accepted(exceeded);
+    Some(match estimate.number() {
+        None if estimate.exceeds().is_some_and(may_be_reached) => CellVerdict::Undecided,
+        None if estimate.is_unfinished() => CellVerdict::Differs,
+        Some(_) if estimate.omits_unfinished() => CellVerdict::Undecided,
         Some(value) if is_accepted(value) => CellVerdict::Agrees,
         _ if may_be_noise() => CellVerdict::Undecided,
         _ => CellVerdict::Differs,
     })
-}
-
-/// The verdict on the value that is shown, if some runs are unfinished or the rule for missing values gives another value.
-fn compare_unified(cell: &MeasuredCell, estimate: &Estimate, by_rule: Option<f64>) -> Option<CellVerdict> {
-    let expected = cell.claimed.or(cell.closed_form)?;
-    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.statistics.standard_error_under(expected));
-    // Longer runs could only raise such a value.
-    let of_lower_bound =
-        |bound: f64| if bound > expected && !is_accepted(bound) { CellVerdict::Differs } else { CellVerdict::Undecided };
-    match estimate.reading() {
-        Reading::Never(exceeded) => Some(exceeded.map_or(CellVerdict::Differs, of_lower_bound)),
-        Reading::Number(_) if estimate.omits_unfinished() => Some(CellVerdict::Undecided),
-        Reading::Number(value) if estimate.differs_from(by_rule) => {
-            Some(if is_accepted(value) { CellVerdict::Agrees } else { CellVerdict::Differs })
-        }
-        _ => None,
-    }
 }
 
 /// Returns a note if the closed form disagrees with the claimed or the measured value. The verdict compares only those two.
@@ -404,20 +383,15 @@ impl Margin {
     }
 }
 
-impl RowReport {
-    /// The interval of one of the row's cells, within the range of the row's measure.
-    pub(crate) fn error_bar(&self, cell: &Cell) -> Option<(f64, f64)> {
-        let (value, unit) = (cell.measured?, cell.unit?);
-        let supports =
-            self.measure.split(['(', ')', ' ', '+', '*', '/', ';']).map(|name| metrics::support(name, metrics::Unit::Count));
-        let support = match unit {
-            _ if value < 0.0 || self.measure.contains('-') || supports.into_iter().any(|one| one == Support::Real) => {
-                Support::Real
-            }
-            metrics::Unit::Ratio if value <= 1.0 && !self.measure.contains(['+', '*', '/']) => Support::Share,
-            _ => Support::NonNegative,
+impl Cell {
+    /// The interval, within the range of the measure.
+    pub(crate) fn error_bar(&self) -> Option<(f64, f64)> {
+        let (value, unit) = (self.measured?, self.unit?);
+        let support = match self.estimate.as_ref().map_or(Support::of(unit, value < 0.0), |estimate| estimate.support) {
+            Support::Share if value > 1.0 => Support::NonNegative,
+            support => support,
         };
-        error_bar(cell.interval?, support)
+        error_bar(self.interval?, support)
     }
 }
 

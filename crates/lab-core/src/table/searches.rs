@@ -5,7 +5,7 @@ use super::plan::{PlannedCell, TablePlan};
 use super::report::{Cell, RowReport, TableReport};
 use super::{Basis, TableScenario};
 use crate::search::{Budget, Goal, Method, Tuning, TuningQuestion};
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::statistics::{Interval, Moments, Support};

@@ -27,7 +27,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
-use quorate_harness::check_info::{CheckInfo, concat_arrays};
+use quorate_harness::check_info::{CheckInfo, CheckKind, concat_arrays};
 use quorate_harness::hosted::PROBE_MESSAGES;
 use quorate_harness::judge::{Cases, CasesOfChecks, Finding, IntoFinding, Status};
 use quorate_harness::metric_info::MetricInfo;
@@ -44,7 +44,7 @@ const FINAL_READS: CheckInfo = CheckInfo::new(
     "final-reads",
     "for counters: each final read is the acknowledged sum, plus some additions with an unknown outcome",
 );
-const LINEARIZABLE: CheckInfo = CheckInfo::new("linearizable", "for lin-kv: each key is linearizable");
+const LINEARIZABLE: CheckInfo = CheckInfo::new("linearizable", "for lin-kv: each key is linearizable").of_kind(CheckKind::Safety);
 const ISOLATION: CheckInfo = CheckInfo::new("isolation", "for transactions: the history has each of the consistency-models");
 const LOG: CheckInfo =
     CheckInfo::new("log", "for kafka: no acknowledged message is lost, and consumers neither skip nor go back");

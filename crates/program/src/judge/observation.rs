@@ -6,7 +6,7 @@ use quorate_engine::convergence::ConvergenceOutcome;
 use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::events::EventValues;
 use quorate_engine::headlines::OutsideView;
-use quorate_engine::omissions::Omission;
+use quorate_engine::notes::Note;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{Nanos, NodeId, Time};
 
@@ -49,8 +49,8 @@ impl Observation {
         if let Some(convergence) = self.convergence {
             let times = [("convergence.time", convergence.time), ("convergence.after_heal", convergence.after_heal)];
             let bounds = times.into_iter().filter_map(|(name, time)| Some((name, time?.min(self.resolution))));
-            let omissions = bounds.filter(|(_, excess)| *excess > 0).map(|(name, excess)| (name, Omission::UpperBound(excess)));
-            outcome.omissions.extend(omissions);
+            let notes = bounds.filter(|(_, excess)| *excess > 0).map(|(name, excess)| (name, Note::upper_bound(excess)));
+            outcome.notes.extend(notes);
             outcome.convergence = convergence;
         }
         if let Some(headlines) = &mut outcome.headlines {

@@ -5,12 +5,10 @@ use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, keys, meaning_and_default, option_takes};
 use quorate_check::checks::CHECKS;
 use quorate_harness::check_info::CheckInfo;
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Field, OptionType};
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_scenario::metrics::Horizon;
-use quorate_scenario::metrics::headlines::{is_headline, twin_of};
+use quorate_scenario::metrics::{Metric, own_metrics};
 use quorate_scenario::text::schema::Key;
 use serde_json::{Value, json};
 
@@ -41,10 +39,10 @@ impl Topic {
             }
             Topic::Metric(metric, protocols) if protocols.is_empty() => with_twin(
                 metric,
-                json!({ "unit": metric.unit(), "is_headline": is_headline(metric.name), "horizon": Horizon::of_metric(&[], metric.name).name() }),
+                json!({ "unit": metric.unit(), "is_headline": metric.is_headline(), "horizon": metric.meaning.horizon.name() }),
             ),
             Topic::Metric(metric, protocols) => {
-                let horizon = super::horizon_of(registry, metric, protocols).name();
+                let horizon = metric.meaning.horizon.name();
                 with_twin(metric, json!({ "unit": metric.unit(), "protocols": protocols, "horizon": horizon }))
             }
             Topic::Model(model) => {
@@ -80,7 +78,7 @@ fn option_json(field: &Field) -> Value {
 fn protocol_json(protocol: &Protocol) -> Value {
     let name_and_summary = |name: &str, summary: &str| json!({ "name": name, "summary": summary });
     let variant = |variant: &Variant| json!({ "name": variant.name, "summary": variant.summary, "caught_by": variant.caught_by });
-    let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit(), "nature": metric.nature.name(), "horizon": Horizon::of_metric(protocol.metrics, metric.name).name() });
+    let metric = |metric: &Metric| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit(), "nature": metric.nature.name(), "horizon": metric.meaning.horizon.name() });
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
     let rules = &protocol.build_rules();
     let option = |field: &Field| {
@@ -105,7 +103,7 @@ fn protocol_json(protocol: &Protocol) -> Value {
         "records": protocol.records,
         "state": protocol.state.iter().map(|variable| json!({ "name": variable.name, "summary": variable.doc, "initial": variable.is_initial })).collect::<Vec<_>>(),
         "facts": protocol.facts.iter().map(|fact| name_and_summary(fact.name, fact.summary)).collect::<Vec<_>>(),
-        "metrics": protocol.metrics.iter().map(metric).collect::<Vec<_>>(),
+        "metrics": own_metrics(protocol).iter().map(metric).collect::<Vec<_>>(),
         "scenarios": protocol.scenarios,
     })
 }
@@ -130,8 +128,8 @@ fn key_tree_json(name: &str, key: &Key, ancestors: &mut Vec<Vec<&'static str>>) 
     json!({ "name": name, "summary": meaning, "takes": key.takes.text, "required": key.required, "default": default, "keys": keys })
 }
 
-fn with_twin(metric: &MetricInfo, mut details: Value) -> Value {
-    if let Some(twin) = twin_of(metric.name) {
+fn with_twin(metric: &Metric, mut details: Value) -> Value {
+    if let Some(twin) = metric.twin {
         details["see"] = twin.headline.into();
     }
     details

@@ -8,12 +8,11 @@ use quorate_check::history::model::MODELS;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_scenario::expect::checks::SHARED;
 use quorate_scenario::metrics::headlines::HEADLINES;
-use quorate_scenario::metrics::{COMMON, leader_metrics};
+use quorate_scenario::metrics::{Metric, general_metrics, leader_metrics, own_metrics};
 use quorate_scenario::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 
 /// A category of topics. The variants are in the order in which `quorate list` prints them.
@@ -129,10 +128,10 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
 
 /// Returns the headline measures, the other common metrics, and then the protocol-specific ones.
 fn metric_topics(registry: &Registry) -> Vec<Topic> {
-    let common = HEADLINES.iter().chain(COMMON).map(|metric| Topic::Metric(metric, Vec::new()));
-    let identity = |metric: &MetricInfo| (metric.name, (metric.unit(), metric.summary));
+    let common = HEADLINES.iter().chain(general_metrics()).map(|metric| Topic::Metric(metric, Vec::new()));
+    let identity = |metric: &Metric| (metric.name, (metric.unit(), metric.summary));
     let protocol_metrics =
-        distinct_items(registry, leader_metrics, identity).chain(distinct_items(registry, |protocol| protocol.metrics, identity));
+        distinct_items(registry, leader_metrics, identity).chain(distinct_items(registry, own_metrics, identity));
     common.chain(protocol_metrics.map(|(metric, protocols)| Topic::Metric(metric, protocols))).collect()
 }
 

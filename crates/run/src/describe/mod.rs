@@ -28,4 +28,4 @@ pub use option::{option_default, option_needs};
 pub use quorate_scenario::resolved::layout::{option_text, plan_to_toml};
 pub use quorate_scenario::text::schema::help::{child_keys, meaning_and_default, option_takes};
 pub use template::{Template, template_from};
-pub use topic::{CheckMeaning, Topic, horizon_of};
+pub use topic::{CheckMeaning, Topic};

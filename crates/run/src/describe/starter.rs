@@ -2,14 +2,16 @@
 //! that have the same operations. Trial runs select its base and its bounds, so that it passes.
 
 use super::template::{Base, EVENTS_MAX, SEEDS_TRIED, Template, template_from, write_comment};
-use crate::run::headlines::HeadlineRun;
 use crate::run::wanted::WantedMetrics;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{SECOND, format_duration};
 use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, Tuning, table_keys};
+use quorate_scenario::expect::RunResults;
 use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics;
+use quorate_scenario::metrics::analysis::headlines::HeadlineRun;
 use quorate_scenario::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_MAX,
 };
@@ -73,16 +75,18 @@ fn names_own_events(plan: &Plan) -> bool {
 
 /// Returns the lines of `[expect]`, unless a trial run fails or an example is large.
 pub(super) fn try_out(plan: &Plan, base: &Base) -> Option<String> {
-    let is_headline = |name: &str| headlines::of_protocol(plan.protocol.0).any(|headline| headline.name == name);
-    let mut worst = BOUNDS.map(|(_, measure)| is_headline(measure).then_some(0.0));
+    let mut worst = BOUNDS.map(|(_, measure)| metrics::is_headline(plan.protocol.0, measure).then_some(0.0));
     for seed in plan.seed..plan.seed + SEEDS_TRIED {
-        let run = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::All).ok()?;
+        let run =
+            run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics, &WantedMetrics::AllWithRanges).ok()?;
         if run.verdict != VerdictStatus::Held || base.is_example && run.outcome.events > EVENTS_MAX {
             return None;
         }
         // With clients that pause, `failover.time` is only the latency of an operation.
         let is_coarse = HeadlineRun::of(&run.outcome).and_then(|run| run.data.outage).is_some_and(|outage| outage.is_coarse);
-        let value_of = |measure| run.settled_value(measure).filter(|_| measure != FAILOVER_TIME || !is_coarse);
+        let value_of = |measure| {
+            run.metric(measure).filter(|_| run.inexact_value(measure).is_none() && (measure != FAILOVER_TIME || !is_coarse))
+        };
         for (worst, (_, measure)) in worst.iter_mut().zip(BOUNDS) {
             *worst = worst.zip(value_of(measure)).map(|(worst, value)| value.max(worst));
         }
@@ -96,7 +100,8 @@ pub(super) fn try_out(plan: &Plan, base: &Base) -> Option<String> {
 
 /// The smallest of 1, 2 or 5 times a power of ten that leaves [`HEADROOM`].
 fn bound_text(measure: &str, worst: f64) -> String {
-    let least = HEADROOM * if headlines::is_wait(measure) { worst * SECOND as f64 } else { worst };
+    let is_wait = headlines::HEADLINES.iter().any(|headline| headline.name == measure && headline.meaning.is_wait);
+    let least = HEADROOM * if is_wait { worst * SECOND as f64 } else { worst };
     let round_numbers = (0..19).flat_map(|exponent| [1, 2, 5].map(|digit| digit * 10u64.pow(exponent)));
     let bound = round_numbers.into_iter().find(|number| *number as f64 >= least).unwrap_or(u64::MAX);
     match measure {

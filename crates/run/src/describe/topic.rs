@@ -8,11 +8,10 @@ use quorate_check::checks;
 use quorate_check::history::model::ModelInfo;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::options::Field;
-use quorate_harness::registry::{Protocol, Registry};
-use quorate_scenario::metrics::Horizon;
+use quorate_harness::registry::Protocol;
+use quorate_scenario::metrics::Metric;
 use quorate_scenario::text::schema::Key;
 
 #[derive(Clone)]
@@ -30,7 +29,7 @@ pub enum Topic {
     /// The name of a check, with all its meanings.
     Check(&'static str, Vec<CheckMeaning>),
     /// A metric and the protocols that report it. The list is empty for metrics common to all protocols.
-    Metric(&'static MetricInfo, Vec<&'static str>),
+    Metric(&'static Metric, Vec<&'static str>),
     /// A data model, such as a register, against which operation histories are checked.
     Model(&'static ModelInfo),
     /// A check of recorded operation histories, such as linearizability.
@@ -115,12 +114,6 @@ impl Topic {
         };
         summary.to_string()
     }
-}
-
-/// The horizon of a [`Topic::Metric`].
-pub fn horizon_of(registry: &Registry, metric: &MetricInfo, protocols: &[&str]) -> Horizon {
-    let protocol = protocols.first().and_then(|name| registry.find(name));
-    Horizon::of_metric(protocol.map_or(&[], |protocol| protocol.metrics), metric.name)
 }
 
 /// Whether `entry` is a direct child of `section` whose name appears in `declared`, a list of `(name, summary)` pairs.

@@ -1,8 +1,12 @@
 //! Counts a run's operations by outcome, and separates reads from writes, because a service may serve one while the other fails.
 
-pub use crate::run::measure::operations;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::outcome::Outcome;
+use quorate_engine::workload::Access;
+use quorate_scenario::metrics::analysis::operations::{latencies_s, with_access};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Summary, Support};
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct OperationCounts {
@@ -31,4 +35,14 @@ impl OperationCounts {
             OperationStatus::Unsent => &mut self.unsent,
         } += 1;
     }
+}
+
+/// Either the reads or the writes of a run.
+pub fn operations<'a>(plan: &'a Plan, outcome: &'a Outcome, access: Access) -> impl Iterator<Item = &'a OperationOutcome> {
+    with_access(&plan.workload, outcome, Some(access)).map(|(_, operation)| operation)
+}
+
+/// Summarises the latencies of the answered operations, in seconds.
+pub(crate) fn summarise_latencies(outcome: &Outcome) -> Option<Summary> {
+    Summary::of(&Vec::from_iter(latencies_s(outcome)), Support::NonNegative)
 }

@@ -1,7 +1,8 @@
 //! Converts the verdicts of many runs to test cases, one per expectation or check. `quorate check` writes the cases to the
 //! terminal, to JUnit files and to CI annotations.
 
-use crate::run::{CheckSummary, RunSummary};
+use crate::judge::CheckSummary;
+use crate::run::RunSummary;
 use quorate_scenario::expect::checks::TESTED;
 use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_scenario::numbers::{count_with_noun, format_number, format_value};

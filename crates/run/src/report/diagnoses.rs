@@ -1,9 +1,10 @@
 //! Presents the split of a run's messages and its diagnoses, as `(label, sentence)` pairs and as JSON.
 
-use crate::measure::Caveats;
-use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally, MessageAccount};
+use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally};
+use crate::value::Caveats;
 use quorate_engine::headlines::{Amount, TrafficSplit};
 use quorate_engine::outcome::Outcome;
+use quorate_scenario::metrics::analysis::account::MessageAccount;
 use quorate_scenario::numbers::{format_count, format_number};
 use serde_json::{Value, json};
 

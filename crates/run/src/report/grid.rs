@@ -3,7 +3,7 @@
 use super::html::escape_markup;
 use super::latex::{Column, Tabular, Text};
 use super::text::layout::paragraph;
-use crate::measure::MARK;
+use crate::value::MARK;
 use quorate_scenario::escape::{csv, markdown, one_line};
 
 #[derive(Clone, PartialEq, Debug)]

@@ -7,8 +7,8 @@ use super::text::layout::{WIDTH, table};
 use crate::run::parts::{PROGRAM_TABLE, REGION_TABLE, find_part_metric, metric_and_part};
 use crate::run::{RunReport, RunSummary};
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::parts::PartTable;
+use quorate_scenario::metrics::Metric;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_count, format_value};
 use quorate_scenario::plan::Plan;
@@ -30,7 +30,7 @@ struct Table<'r> {
     /// What the values are, if not those of one whole run.
     scope: &'static str,
     /// Each metric with its heading.
-    columns: Vec<(&'static MetricInfo, &'static str)>,
+    columns: Vec<(&'static Metric, &'static str)>,
     /// Worst first.
     rows: Vec<Row<'r>>,
     /// The part that metrics without a name describe, if there are others too.
@@ -77,7 +77,7 @@ impl<'r> Table<'r> {
             rows[position].values.push((metric.name, *value));
         }
         let default_part = (declared.defaults_to_last && rows.len() > 1).then_some(rows.last()?.name);
-        let has_values = |metric: &&MetricInfo| rows.iter().any(|row| row.value(metric.name).is_some());
+        let has_values = |metric: &&Metric| rows.iter().any(|row| row.value(metric.name).is_some());
         let columns_with = |prefix: &str| -> Vec<_> {
             let columns = declared.columns.iter().filter_map(|column| {
                 let heading = column.metric.split_once('.')?.1;
@@ -112,9 +112,8 @@ impl<'r> Table<'r> {
         let headings = self.columns.iter().map(|(_, heading)| heading.to_string());
         let mut cells = vec![[format!("By {}{}", self.kind, self.scope)].into_iter().chain(headings).collect::<Vec<_>>()];
         for row in self.rows.iter().take(row_count) {
-            let cell = |(metric, _): &(&MetricInfo, _)| {
-                format_value(row.value(metric.name).unwrap_or(f64::NAN), Unit::of_metric(metric))
-            };
+            let cell =
+                |(metric, _): &(&Metric, _)| format_value(row.value(metric.name).unwrap_or(f64::NAN), Unit::of_metric(metric));
             let name = match row.name.char_indices().nth(NAME_CHARS_MAX) {
                 Some((end, _)) => format!("{}…", &row.name[..end]),
                 None => row.name.to_string(),
@@ -134,7 +133,7 @@ impl<'r> Table<'r> {
 }
 
 /// Shares count in whole percents, so that the few operations which the end of a run cuts off do not decide the order.
-fn badness(row: &Row<'_>, metric: &MetricInfo, is_high_worse: bool) -> Option<f64> {
+fn badness(row: &Row<'_>, metric: &Metric, is_high_worse: bool) -> Option<f64> {
     let value = row.value(metric.name)?;
     let value = if Unit::of_metric(metric) == Unit::Ratio { libm::round(value * 100.0) } else { value };
     Some(if is_high_worse { value } else { -value })

@@ -5,10 +5,10 @@ use quorate_engine::OpId;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::{OperationOutcome, Outcome, StopReason};
-use quorate_engine::setup::Setup;
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::job::Job;
 use quorate_harness::judge::{Finding, Status};
+use quorate_scenario::metrics::analysis::operations::population_index;
 use quorate_scenario::numbers::{count_with_noun, format_count};
 use quorate_scenario::plan::Plan;
 
@@ -85,15 +85,5 @@ fn unanswered<'a>(job: &'a Job<'_>, outcome: &'a Outcome) -> impl Iterator<Item 
             None => job.workload[number].timeout,
         };
         Some(Unanswered { number, operation, invoked, deadline: timeout.map(|timeout| Time(invoked.0.saturating_add(timeout))) })
-    })
-}
-
-/// The index of a client's population, or `None` for a client of planned operations.
-pub(super) fn population_index(setup: &Setup, client: u32) -> Option<usize> {
-    let mut remaining = client.checked_sub(setup.clients)?;
-    setup.populations.iter().position(|population| {
-        let is_member = remaining < population.clients;
-        remaining = remaining.saturating_sub(population.clients);
-        is_member
     })
 }

@@ -1,7 +1,7 @@
 //! The check `back-to-normal`. A protocol that stays on its slow path, or keeps repairing, breaks no guarantee. So this check
 //! compares the last quarter of the run with that of the same seed without faults.
 
-use super::{answered_operations, has_expectation_on, launcher, run_protocol};
+use super::{has_expectation_on, launcher, run_protocol};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::event_queries::{EventSource, Query, Selection};
 use quorate_engine::fault::timeline::Impairment;
@@ -14,6 +14,7 @@ use quorate_engine::time::{Nanos, Time};
 use quorate_harness::job::{Job, ReportDetail};
 use quorate_harness::judge::Finding;
 use quorate_scenario::expect::checks::BACK_TO_NORMAL;
+use quorate_scenario::metrics::analysis::operations::answered_operations;
 use quorate_scenario::numbers::format_count;
 use quorate_scenario::plan::Plan;
 

@@ -25,7 +25,7 @@ pub(super) fn judge(report: &mut Report) {
         CutShort::Panic(_) => return,
     };
     let reason = format!("at {}, {}{remedy}", format_seconds(report.outcome.ended.seconds()), describe(cause));
-    let checks: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
+    let checks: Vec<&str> = report.checks.iter().map(|finding| finding.check).collect();
     for check in checks {
         if !is_final_violation(report, check) {
             report.overrule(check, Finding::nothing_seen(CUT_SHORT));

@@ -16,7 +16,7 @@ impl RunReport<'_> {
     /// Fails if the values that this seed has drawn do not suit the measure, or if the run does not see its updates arrive.
     pub fn distribution(&self, distribution: &Distribution) -> Result<Latencies, String> {
         let query = match distribution.source(self.plan)? {
-            DistributionSource::Operations(scope) => return Ok(scope.select(self.latencies()).into_owned()),
+            DistributionSource::Operations(scope) => return Ok(Latencies::select(self.latencies(), scope).into_owned()),
             DistributionSource::Query(query) => *query,
         };
         if (query.period_of_updates().is_some() || matches!(query, Query::CatchUp { .. })) && has_unseen_updates(self.whole()) {

@@ -2,21 +2,21 @@
 
 use super::horizons::Outcomes;
 use super::parts::client_homes;
-use super::ranking::OperationTimes;
 use super::{RunReport, back_to_normal};
-use crate::measure::RunNotes;
-use quorate_engine::event_queries::{EventQueries, EventSource, Query, Selection};
+use crate::value::note_on;
+use quorate_engine::Time;
+use quorate_engine::event_queries::{EventQueries, EventSource, EventStatus, Query, Selection};
 use quorate_engine::events::EventValues;
-use quorate_engine::omissions::Limit;
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::intern;
 use quorate_scenario::events::{EventMeasure, EventStatistic, Missing};
-use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, Statistic, VerdictStatus};
-use quorate_scenario::omissions::Omission;
+use quorate_scenario::expect::{Claim, ExpectationVerdict, RunResults, Statistic, VerdictStatus};
+use quorate_scenario::metrics::analysis::ranking::{OperationTimes, are_all_answered};
+use quorate_scenario::metrics::{Measurement, Range, RunFacts, Value};
 use quorate_scenario::plan::distribution::DistributionSource;
 use quorate_scenario::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
-use std::sync::Arc;
 
 /// An open operation has hung if it has waited this many times as long as the slowest answer took.
 const HUNG_FACTOR: f64 = 2.0;
@@ -36,7 +36,9 @@ impl<'p> EventMeasures<'p> {
             DistributionSource::Operations(_) => None,
         });
         let mut queries = Vec::new();
-        for query in measures.iter().map(|measure| measure.query.clone()).chain(of_distributions) {
+        let of_measures =
+            measures.iter().flat_map(|measure| [Some(measure.query.clone()), later_operations(&measure.query)]).flatten();
+        for query in of_measures.chain(of_distributions) {
             if !queries.contains(&query) {
                 queries.push(query);
             }
@@ -61,70 +63,90 @@ impl<'p> EventMeasures<'p> {
         setup.settings.event_queries = Some(queries.into());
     }
 
-    /// Adds what the run knows about its measures of events beyond their numbers.
-    pub(super) fn add_notes(&self, outcomes: Outcomes<'_>, notes: &mut RunNotes) {
-        for measure in self.measures.iter() {
-            let outcome = outcomes.of_query(&measure.query);
-            let Some(answer) = self.answer(measure, outcome) else { continue };
-            let name = || Arc::from(&*measure.name);
-            let limits = measure.query.selections().filter_map(|selection| self.limit_of(selection, outcome));
-            let omissions = measure.omission(answer, outcome).into_iter().chain(limits.take(1).map(Omission::Limit));
-            notes.readings.extend(measure.reading(answer, outcome).map(|reading| (name(), reading)));
-            notes.omissions.extend(omissions.map(|omission| (name(), omission)));
+    /// The value of the measure with this name, and its notes.
+    pub(super) fn measure(&self, name: &str, outcomes: Outcomes<'_>, facts: &RunFacts<'_>) -> Measurement {
+        let Some(measure) = self.measures.iter().find(|measure| measure.name == name) else { return Measurement::default() };
+        let outcome = outcomes.of_query(&measure.query);
+        let Some(answer) = self.answer(&measure.query, outcome) else { return Measurement::default() };
+        let mut measurement = measure.measure(answer, outcome, facts);
+        if !answer.operations.is_empty() && !are_all_answered(outcome) {
+            let times = OperationTimes::of(outcomes.whole(), answer.operations.iter().copied());
+            measurement.value = measurement.value.map(|value| count_unanswered(measure, value, times, facts));
         }
+        measurement.value = measurement.value.map(|value| self.count_overdue(measure, value, answer, outcome).unwrap_or(value));
+        measurement.with(measure.query.selections().find_map(|selection| self.limit_of(selection, outcome)))
     }
 
-    /// Ranks the operations without an answer in each latency that does not select by status, and adds the hung ones to each count
-    /// that would have them if their clients gave up.
-    pub(super) fn censored_operations(&self, outcomes: Outcomes<'_>) -> Vec<(Arc<str>, Censoring)> {
-        let censor = |measure: &EventMeasure| {
-            let outcome = outcomes.of_query(&measure.query);
-            let answer = self.answer(measure, outcome)?;
-            let times = OperationTimes::of(outcome, answer.operations.iter().copied());
-            if matches!(measure.query, Query::Sizes(_)) && !answer.operations.is_empty() {
-                let longest_answer = super::latencies(outcome).longest().unwrap_or(0.0);
-                let hung_count = times.count_waiting_beyond(HUNG_FACTOR * longest_answer);
-                let count = answer.count() as f64;
-                return Some((Arc::from(&*measure.name), Censoring::open(count, count + hung_count as f64)));
-            }
-            let statistic = match measure.statistic {
-                EventStatistic::Count | EventStatistic::Unfinished => return None,
-                // A sum is infinite exactly if the mean is.
-                EventStatistic::Sum if times.statistic(Statistic::Mean)?.certain.is_finite() => return None,
-                EventStatistic::Sum | EventStatistic::Mean => Statistic::Mean,
-                EventStatistic::Min => Statistic::Min,
-                EventStatistic::Max => Statistic::Max,
-                EventStatistic::Quantile(quantile) => Statistic::Quantile(quantile),
-            };
-            Some((Arc::from(&*measure.name), times.statistic(statistic)?))
-        };
-        self.measures.iter().filter_map(censor).collect()
+    /// A period has the operations that end in it. Those that are open at its end have waited in it too, so they may raise a latency.
+    fn count_overdue(&self, measure: &EventMeasure, value: Value, answer: &EventValues, outcome: &Outcome) -> Option<Value> {
+        let later = later_operations(&measure.query)?;
+        let end = later.selections().next()?.period.start;
+        let starts = self.answer(&later, outcome)?.operations.iter().filter_map(|id| outcome.operations[id.index()].invoked());
+        let waits = starts.filter(|start| *start < end).map(|start| end.since(start));
+        let statistic = ranked_statistic(measure).filter(|_| measure.statistic != EventStatistic::Sum)?;
+        let low = OperationTimes::of(outcome, answer.operations.iter().copied()).with_waits(waits, statistic)?;
+        (low > value.range.low).then(|| value.within(Range { low, high: low.max(value.range.high) }))
     }
 
     /// Says so if a selection looks as if it went by regions, but does not.
-    fn limit_of(&self, selection: &Selection, outcome: &Outcome) -> Option<Limit> {
+    fn limit_of(&self, selection: &Selection, outcome: &Outcome) -> Option<Note> {
         if let Some(links) = &selection.links {
             let mut names = self.plan.network.links.iter().map(|entry| entry.name.as_str());
             let omits_named = names.any(|name| name != DEFAULT_CLASS && links.iter().all(|link| *link != name));
-            return (omits_named && links.iter().any(|link| REGION_CLASSES.contains(link))).then_some(Limit::NamedLinks);
+            return NoteKind::NamedLinks.when(omits_named && links.iter().any(|link| REGION_CLASSES.contains(link)));
         }
         let goes_by_replica = selection.source == EventSource::Operations
             && selection.client.is_none()
             && selection.node.as_ref().is_some_and(|filter| !filter.includes_leader);
         let has_redirects = || outcome.operations.iter().any(|operation| operation.redirects > 0);
-        (goes_by_replica && self.plan.regions.len() > 1 && has_redirects()).then_some(Limit::ByReplica)
+        NoteKind::ByReplica.when(goes_by_replica && self.plan.regions.len() > 1 && has_redirects())
     }
 
-    fn answer<'o>(&self, measure: &EventMeasure, outcome: &'o Outcome) -> Option<&'o EventValues> {
-        outcome.event_answers.get(self.queries.iter().position(|query| *query == measure.query)?)
+    fn answer<'o>(&self, query: &Query, outcome: &'o Outcome) -> Option<&'o EventValues> {
+        outcome.event_answers.get(self.queries.iter().position(|asked| asked == query)?)
     }
 
     /// `None` if no measure of events has this name.
     pub(super) fn value(&self, name: &str, outcomes: Outcomes<'_>) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
         let outcome = outcomes.of_query(&measure.query);
-        Some(measure.value(self.answer(measure, outcome)?, outcome.end(), outcome))
+        Some(measure.value(self.answer(&measure.query, outcome)?, outcome.end(), outcome))
     }
+}
+
+/// For the latency of all operations in a period: that of the operations which end after it.
+fn later_operations(query: &Query) -> Option<Query> {
+    let Query::Latencies(events) = query else { return None };
+    let has_all = events.source == EventSource::Operations && events.statuses.contains(&EventStatus::Unknown);
+    let later = Selection { period: events.period.end..Time::NEVER, ..events.clone() };
+    (has_all && events.period.end != Time::NEVER).then_some(Query::Latencies(later))
+}
+
+fn ranked_statistic(measure: &EventMeasure) -> Option<Statistic> {
+    match measure.statistic {
+        EventStatistic::Count | EventStatistic::Unfinished => None,
+        EventStatistic::Sum | EventStatistic::Mean => Some(Statistic::Mean),
+        EventStatistic::Min => Some(Statistic::Min),
+        EventStatistic::Max => Some(Statistic::Max),
+        EventStatistic::Quantile(quantile) => Some(Statistic::Quantile(quantile)),
+    }
+}
+
+/// Ranks the operations without an answer in a latency that does not select by status, and adds the hung ones to a count that would
+/// have them if their clients gave up.
+fn count_unanswered(measure: &EventMeasure, value: Value, times: OperationTimes, facts: &RunFacts<'_>) -> Value {
+    if let (Query::Sizes(_), Some(count)) = (&measure.query, value.number()) {
+        let hung_count = times.count_waiting_beyond(HUNG_FACTOR * super::latencies(facts.whole).longest().unwrap_or(0.0));
+        return value.within(Range { low: count, high: count + hung_count as f64 });
+    }
+    let Some(statistic) = ranked_statistic(measure) else { return value };
+    let Some(ranked) = times.stuck_if(facts.are_operations_stuck()).value(value.number(), statistic) else { return value };
+    if measure.statistic != EventStatistic::Sum {
+        return ranked;
+    }
+    // A sum is infinite exactly if the mean is.
+    let end = |mean: f64| if mean.is_finite() { value.range.low } else { mean };
+    ranked.within(Range { low: end(ranked.range.low), high: end(ranked.range.high) })
 }
 
 impl RunReport<'_> {
@@ -133,18 +155,27 @@ impl RunReport<'_> {
         if verdict.standing == VerdictStatus::Held {
             return;
         }
-        let of_headlines = claim.inputs().into_iter().filter_map(|input| self.why_headline_is_missing(&input.name));
-        for reason in self.missing_reasons(claim).iter().map(Missing::to_string).chain(of_headlines) {
+        let of_metrics = claim
+            .inputs()
+            .into_iter()
+            .filter(|input| input.event_call().is_none())
+            .filter_map(|input| self.why_missing(&input.name));
+        for reason in self.missing_reasons(claim).iter().map(Missing::to_string).chain(of_metrics) {
             verdict.observed += &format!("; {reason}");
             verdict.remarks.push(reason);
         }
     }
 
+    fn why_missing(&self, name: &str) -> Option<String> {
+        if self.metric(name).is_some() {
+            return None;
+        }
+        let lack = self.circumstances.reasons.iter().find(|it| it.metric == name).and_then(|it| it.lack).map(str::to_string);
+        lack.or_else(|| self.notes.notes_of(name).next().filter(|_| self.notes.value(name).is_none()).map(note_on))
+    }
+
     pub fn answer_to(&self, query: &Query) -> Option<&EventValues> {
-        self.outcomes()
-            .of_query(query)
-            .event_answers
-            .get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
+        EventMeasures::of(self.plan).answer(query, self.outcomes().of_query(query))
     }
 
     /// The reason for each of the claim's measures of events that has no value.

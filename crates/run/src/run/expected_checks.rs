@@ -1,7 +1,6 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
 use super::continuation::Continuation;
-use super::hangs::has_report_hung;
 use super::repairs::describe_outage;
 use super::rest::WholeRun;
 use super::{answered, back_to_normal, has_expectation_on, reruns, run_protocol};
@@ -13,7 +12,7 @@ use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::checks::CUT_SHORT;
-use quorate_scenario::expect::checks::{ANSWERED, BACK_TO_NORMAL};
+use quorate_scenario::expect::checks::{ANSWERED, BACK_TO_NORMAL, has_hung};
 use quorate_scenario::expect::{Claim, Expectation};
 use quorate_scenario::plan::Plan;
 
@@ -22,7 +21,7 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     for check in plan.expectations.iter().filter_map(|expectation| expectation.claim.check()) {
         let outcome = &report.outcome;
         let finding = match report.finding(check) {
-            Some(finding) if finding.status == Status::NotJudged && has_report_hung(report) => continue,
+            Some(finding) if finding.status == Status::NotJudged && has_hung(&report.checks) => continue,
             None if outcome.panic().is_some() && [CONVERGES.name, ANSWERED.name].contains(&check) => {
                 Finding::nothing_seen(CUT_SHORT)
             }
@@ -42,9 +41,9 @@ pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, run: &mut WholeRun)
     let of_reads = plan.protocol.read_checks.iter();
     for check in of_reads.chain([&BACK_TO_NORMAL]).filter(|check| has_expectation_on(plan, check.name)) {
         if run.report.outcome.panic().is_some() {
-            run.report.judge(check.name, Finding::nothing_seen(CUT_SHORT));
+            run.report.judge(*check, Finding::nothing_seen(CUT_SHORT));
         } else if let Some(finding) = judge_on_request(plan, job, check.name, run) {
-            run.report.judge(check.name, finding);
+            run.report.judge(*check, finding);
         }
     }
 }
@@ -53,7 +52,7 @@ pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, run: &mut WholeRun)
 /// the advice must stop the clients too, whose updates would move such a deadline.
 pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
     let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
-    let pending: Vec<Finding> = report.outcome.findings.iter().filter(is_pending).cloned().collect();
+    let pending: Vec<Finding> = report.checks.iter().filter(is_pending).cloned().collect();
     let has_expectations = !plan.expectations.is_empty() || !plan.set_aside.is_empty();
     for mut finding in pending {
         finding.needs_quiet_clients = reruns::has_busy_clients(plan);
@@ -106,7 +105,7 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
 pub(super) fn measure(job: &Job<'_>, run: &mut WholeRun, continuation: &Continuation<'_>, name: &'static str) -> Option<f64> {
-    let (plan, may_repeat) = (continuation.plan, !has_report_hung(&run.report));
+    let (plan, may_repeat) = (continuation.plan, !has_hung(&run.report.checks));
     let on_request = || may_repeat.then(|| judge_on_request(plan, job, name, run)).flatten();
     let mut finding = run.report.finding(name).or_else(on_request);
     let is_decided =
@@ -115,8 +114,8 @@ pub(super) fn measure(job: &Job<'_>, run: &mut WholeRun, continuation: &Continua
         let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
         let plan = Plan { expectations: vec![expectation], ..plan.clone() };
         let report = &mut run.report;
-        let (checks, findings) = (report.checks.clone(), report.outcome.findings.to_vec());
-        report.checks.retain(|check| check.name == name);
+        let checks = report.checks.clone();
+        report.checks.retain(|finding| finding.check == name);
         judge(&plan, job, report);
         finding = report.finding(name);
         if finding.as_ref().is_some_and(Finding::is_refuted) {
@@ -125,7 +124,7 @@ pub(super) fn measure(job: &Job<'_>, run: &mut WholeRun, continuation: &Continua
             let later = reruns::await_open_checks(job, report, &mut fork, run.rest_time.is_some());
             finding = later.as_ref().unwrap_or(report).finding(name);
         }
-        (report.checks, report.outcome.findings) = (checks, findings);
+        report.checks = checks;
     }
     match finding?.status {
         Status::Held => Some(1.0),

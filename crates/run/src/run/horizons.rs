@@ -7,7 +7,7 @@ use quorate_engine::event_queries::Query;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{Extension, Setup};
 use quorate_harness::job::Report;
-use quorate_scenario::metrics::Horizon;
+use quorate_scenario::metrics::{self, Horizon};
 use quorate_scenario::plan::Plan;
 
 #[derive(Clone, Copy)]
@@ -21,15 +21,6 @@ pub(crate) struct Outcomes<'r> {
 impl<'r> Outcomes<'r> {
     pub(super) fn whole(self) -> &'r Outcome {
         self.at_rest.unwrap_or(self.at_duration)
-    }
-
-    /// Whether the run has gone on, and the metric covers that time.
-    pub(super) fn goes_beyond_duration(self, metric: &str) -> bool {
-        self.at_rest.is_some() && Horizon::of_metric(self.plan.protocol.metrics, metric) == Horizon::Rest
-    }
-
-    pub(crate) fn of_metric(self, metric: &str) -> &'r Outcome {
-        if self.goes_beyond_duration(metric) { self.whole() } else { self.at_duration }
     }
 
     pub(super) fn of_query(self, query: &Query) -> &'r Outcome {
@@ -61,7 +52,8 @@ pub(super) fn setup_until(setup: &Setup, end: Time) -> Setup {
 pub(super) fn merge(plan: &Plan, run: WholeRun) -> (Report, Option<Box<Outcome>>) {
     let WholeRun { mut report, at_duration: Some(earlier), .. } = run else { return (run.report, None) };
     let mut at_rest = std::mem::replace(&mut report.outcome, earlier.outcome);
-    let reaches_rest = |name: &str| Horizon::of_metric(plan.protocol.metrics, name) == Horizon::Rest;
+    let reaches_rest =
+        |name: &str| metrics::find(plan.protocol.0, name).is_some_and(|metric| metric.meaning.horizon == Horizon::Rest);
     // The order of the parts stays that of the protocol.
     report.metrics.retain_mut(|(name, value)| {
         let of_duration = earlier.metrics.iter().find(|(earlier, _)| earlier == name).map(|(_, value)| *value);
@@ -71,9 +63,8 @@ pub(super) fn merge(plan: &Plan, run: WholeRun) -> (Report, Option<Box<Outcome>>
     let missing = Vec::from_iter(earlier.metrics.iter().copied().filter(|(name, _)| is_missing(name)));
     report.metrics.extend(missing);
     let outcome = &mut report.outcome;
-    outcome.omissions.retain(|(name, _)| !reaches_rest(name));
-    outcome.omissions.extend(at_rest.omissions.iter().filter(|(name, _)| reaches_rest(name)));
-    outcome.findings.clone_from(&at_rest.findings);
+    outcome.notes.retain(|(name, _)| !reaches_rest(name));
+    outcome.notes.extend(at_rest.notes.iter().filter(|(name, _)| reaches_rest(name)));
     at_rest.digest = outcome.digest;
     (report, Some(Box::new(at_rest)))
 }

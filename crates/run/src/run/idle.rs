@@ -1,10 +1,10 @@
 //! Measures the idle traffic of a run that has too little rest, by letting it go on. See "Work and idle traffic" in `docs/headlines.md`.
 
 use super::continuation::{Continuation, work};
-use super::headlines::HeadlineRun;
 use super::reruns::{GROWTH, QUIET_DURATIONS_MAX};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND, Time};
+use quorate_scenario::metrics::analysis::headlines::HeadlineRun;
 
 /// No continuation is begun that would take more [`work`] than this. A larger run keeps its estimate, with its mark.
 const WORK_MAX: u64 = 1_000_000;

@@ -1,9 +1,9 @@
 //! Runs one seed with a log of all its events.
 
+use super::RunFailure;
 use super::notes::Ending;
 use super::traced::{TracedRun, trace_run};
-use super::{RunFailure, WindowedRun};
-use crate::measure::Caveats;
+use crate::value::Caveats;
 use quorate_engine::Time;
 use quorate_engine::event_log::EventLog;
 use quorate_engine::event_queries::Query;
@@ -11,6 +11,7 @@ use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_scenario::metrics::Horizon;
+use quorate_scenario::metrics::analysis::window::WindowedRun;
 use quorate_scenario::plan::Plan;
 
 /// A finished run with its event log, or with its wait graph.
@@ -50,7 +51,7 @@ pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
 pub fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Settings)) -> Result<LoggedRun<'_>, RunFailure> {
     let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
     let TracedRun { run: report, trace, setup, at_rest } = trace_run(plan, seed, nothing, Horizon::Rest, &request)?;
-    let WindowedRun { window, periods, .. } = WindowedRun::new(plan, &setup, &report.outcome);
+    let WindowedRun { window, periods, .. } = plan.windowed(&setup, &report.outcome);
     let (ending, caveats, queries) = (report.ending(), report.caveats(), setup.settings.queries().to_vec());
     let mut outcome = report.outcome;
     if let Some(at_rest) = at_rest {

@@ -1,16 +1,20 @@
 //! Combines the results of many seeds into one report.
 
-use super::{DiagnosisTally, Judgement, MarkTally, Overloaded, Unanswered};
-use crate::measure::{Distribution, RunRow};
+use super::{DiagnosisTally, MarkTally};
+use crate::estimate::Distribution;
+use crate::judge::Judgement;
+use crate::value::RunRow;
+use crate::value::{Overloaded, Unanswered};
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_scenario::draw::DrawnValue;
 use quorate_scenario::expect::checks::TESTED;
-use quorate_scenario::metrics::{self, Unit, is_censored};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use std::borrow::Cow;
 use std::ops::Deref;
+use std::sync::Arc;
 
 /// The combined results of several runs of one plan.
 #[derive(Clone, Debug)]
@@ -32,6 +36,8 @@ pub struct RunSummary<'p> {
     pub window_latencies: Option<OperationLatencies>,
     /// The metrics that are unfinished or qualified in some run.
     pub(crate) distributions: Vec<Distribution>,
+    /// The metrics whose numbers leave out operations that a bound would count, in some run.
+    pub(crate) of_answers: ChunkSet<Arc<str>>,
     pub marks: MarkTally,
     pub diagnoses: DiagnosisTally,
     /// What the first seeds have drawn, as far as that was kept. A report draws the others again.
@@ -116,15 +122,6 @@ pub(super) fn combined_digest_of(count: u64, digests: impl Iterator<Item = Diges
         u128::from(high) << 64 | u128::from(low)
     };
     Digest(digests.fold(u128::from(count), add_digest))
-}
-
-/// Summarises a metric over the runs. For a censored metric (the time until an event that may never happen), each missing value
-/// counts as infinite.
-pub(super) fn summarise_values(values: impl Iterator<Item = Option<f64>> + Clone, name: &str, unit: Unit) -> Option<Summary> {
-    let count = |(runs, present): (u64, u64), value: Option<f64>| (runs + 1, present + u64::from(value.is_some()));
-    let (runs, present) = values.clone().fold((0, 0), count);
-    let censored = if is_censored(name) { runs - present } else { 0 };
-    Summary::in_passes(values.flatten(), present, censored, metrics::support(name, unit))
 }
 
 impl OperationLatencies {

@@ -1,36 +1,25 @@
-//! Finds the notes of a finished run: what its scenario planned in vain, and why a value is missing or says less than it seems to.
+//! Finds the notes of a finished run: what its scenario planned in vain, and how it ended.
 
-use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
-use super::headlines::HeadlineRun;
 use super::{RunReport, cut_short};
-use crate::measure::row::reading_of_open_check;
-use crate::measure::{CaveatKind, Caveats, Concern, RunCaveat, RunNotes, RunRow};
-use quorate_check::Verdict;
+use crate::value::{Caveats, Concern, NoteKind, RunNote, RunRow};
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
-use quorate_engine::time::{Time, seconds};
+use quorate_engine::time::Time;
 use quorate_harness::hosted::PROBE_MESSAGES;
-use quorate_harness::job::Check;
-use quorate_harness::judge::finding_of;
+use quorate_harness::job::Findings;
 use quorate_scenario::expect::RunResults;
-use quorate_scenario::expect::checks::conduct_checks;
-use quorate_scenario::metrics::{REST_TIME, SAMPLED_MAXIMA, headlines};
 use quorate_scenario::numbers::{format_count, format_seconds};
-use quorate_scenario::omissions::{Limit, Omission};
-use quorate_scenario::plan::Plan;
-use quorate_scenario::reading::Reading;
-use std::sync::Arc;
 
 /// The detail of a caveat names at most this many faults or steps.
 const NAMED_MAX: usize = 2;
 
-/// A fault that had no effect.
-pub(super) struct IdleFault {
-    /// Tells the fault from the others of its scenario, whatever the seed draws.
+/// A fault, a change of the network or a step that had no effect.
+pub(super) struct IdlePart {
+    /// Tells it from the others of its scenario, whatever the seed draws.
     pub(super) name: String,
-    result: FaultResult,
+    kind: NoteKind,
     pub(super) description: String,
 }
 
@@ -45,10 +34,10 @@ pub(crate) struct Ending {
 }
 
 impl Ending {
-    pub(crate) fn of(checks: &[Check], outcome: &Outcome) -> Ending {
-        let violations = checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
-        let violated = violations.map(|check| check.name).find(|name| conduct_checks().any(|check| check == *name));
-        let at = violated.and_then(|name| outcome.findings.iter().find(|finding| finding.check == name)?.times.first().copied());
+    pub(crate) fn of(checks: &Findings, outcome: &Outcome) -> Ending {
+        let violation = checks.fatal_violation();
+        let (violated, at) =
+            (violation.map(|finding| finding.check), violation.and_then(|finding| finding.times.first().copied()));
         // A program's run ends just after its violation, but the engine lets that of a class idle until its duration.
         Ending {
             at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended),
@@ -74,11 +63,28 @@ impl RunReport<'_> {
     pub(crate) fn caveats(&self) -> Caveats {
         let mut caveats = Caveats::default();
         caveats.add_run(self.seed, &self.run_caveats());
-        caveats.concerning(Concern::any(super::run_set::uses_duration(self.plan)))
+        caveats.concerning(Concern::any(crate::judge::uses_duration(self.plan)))
+    }
+
+    pub(super) fn idle_parts(&self) -> Vec<IdlePart> {
+        let mut parts = self.faults_without_effect();
+        for (number, change) in (1..).zip(&self.plan.network.changes).filter(|(_, change)| change.at >= self.outcome.ended) {
+            let description = format!("{change:#}: the run had already ended");
+            parts.push(IdlePart { name: format!("change {number}"), kind: NoteKind::FaultWithoutEffect, description });
+        }
+        let steps = (1..).zip(self.plan.settings.steps.iter().zip(&self.outcome.step_effects));
+        for (number, (step, effect)) in steps.filter(|(_, (_, effect))| effect.count == 0) {
+            parts.push(IdlePart {
+                name: format!("step {number}"),
+                kind: NoteKind::StepWithoutEffect,
+                description: describe_step(step, effect),
+            });
+        }
+        parts
     }
 
     /// Lists the faults of `[[faults]]` that had no effect. Random faults often have none, so they count only if none of them has.
-    pub(super) fn faults_without_effect(&self) -> Vec<IdleFault> {
+    fn faults_without_effect(&self) -> Vec<IdlePart> {
         let result_of = |record: &FaultRecord| FaultResult::of(record, self.outcome.ended);
         let starts = || self.outcome.strikes.iter().filter(|record| !ends_another_fault(&record.planned.fault));
         let idle = || starts().filter(|record| result_of(record) != FaultResult::Effective);
@@ -102,77 +108,13 @@ impl RunReport<'_> {
             };
             let (result, at) = (result_of(record), format_seconds(planned.at.seconds()));
             let fault = fault_text::describe_planned(&planned, plan.protocol.facts);
-            let description = match result {
-                FaultResult::NotTriggered => format!("from {at}, {fault}"),
-                _ => format!("at {at}, {fault}: {}", result.reason(&planned)?),
+            let (kind, description) = match result {
+                FaultResult::NotTriggered => (NoteKind::TriggerWithoutEffect, format!("from {at}, {fault}")),
+                _ => (NoteKind::FaultWithoutEffect, format!("at {at}, {fault}: {}", result.reason(&planned)?)),
             };
-            Some(IdleFault { name, result, description })
+            Some(IdlePart { name, kind, description })
         };
         idle().filter_map(describe).collect()
-    }
-
-    /// The readings and marks of single values, without the caveats of the whole run.
-    pub(crate) fn value_notes(&self) -> RunNotes {
-        let mut notes = RunNotes::default();
-        let missing = self.metrics.iter().filter(|(_, value)| value.is_none());
-        for (name, waited) in missing.filter_map(|(name, _)| Some((*name, self.wait_behind(name)?))) {
-            notes.readings.push((name.into(), Reading::Never(waited)));
-            // A gap that the run ended in would have grown.
-            notes.omissions.extend(gaps_until(name).iter().map(|gap| (Arc::from(*gap), Omission::Limit(Limit::LowerBound))));
-        }
-        for metric in headlines::of_protocol(self.plan.protocol.0) {
-            let Some(run) = HeadlineRun::of(self.outcomes().of_metric(metric.name)) else { continue };
-            let value = run.value(metric.name);
-            notes.readings.extend(value.reading.is_never().then(|| (metric.name.into(), value.reading)));
-            notes.omissions.extend(value.omissions().map(|omission| (metric.name.into(), omission)));
-        }
-        notes.omissions.extend(self.omissions().map(|(name, omission)| (name.into(), omission)));
-        for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
-            match (metric.check(), value) {
-                (Some(check), None) => notes.readings.push((name.clone(), reading_of_open_check(self, check))),
-                (None, Some(_)) if SAMPLED_MAXIMA.contains(&&**name) && self.plan.is_sampled(metric) => {
-                    notes.omissions.push((name.clone(), Omission::Limit(Limit::LargestSample)));
-                }
-                _ => {}
-            }
-        }
-        let mut answers = self.outcome.event_answers.iter().chain(&self.whole().event_answers);
-        if answers.any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
-            EventMeasures::of(&self.plan.for_seed(self.seed)).add_notes(self.outcomes(), &mut notes);
-        }
-        notes
-    }
-
-    /// For a metric without a value: `Some` if the run was still waiting for it, with the value that it had reached, if that is known.
-    fn wait_behind(&self, metric: &str) -> Option<Option<f64>> {
-        let convergence = &self.whole().convergence;
-        let has_diverged = convergence.replicated && convergence.since.is_none();
-        let waited_since = |start: Option<Time>| {
-            let end = self.ending().violated.map_or_else(|| self.whole().end(), |_| self.ending().at);
-            end.since(start.unwrap_or(Time::ZERO))
-        };
-        let has_any = |name: &str| self.metric(name).is_some_and(|count| count > 0.0);
-        match metric {
-            "convergence.time" if has_diverged => Some(Some(seconds(waited_since(convergence.last_update)))),
-            "convergence.after_heal" if has_diverged => convergence.last_heal.map(|heal| Some(seconds(waited_since(Some(heal))))),
-            "convergence.rounds" if has_diverged && !self.plan.protocol.is_opaque => {
-                let round_length = self.plan.for_seed(self.seed).round_length(self.seed);
-                Some(waited_since(convergence.last_update).checked_div(round_length).map(|rounds| rounds as f64))
-            }
-            "messages.to_convergence" if has_diverged => Some(None),
-            REST_TIME => Some(None),
-            "availability.recovery" | "reads.recovery" | "writes.recovery" | "leader.recovery" => Some(None),
-            "availability.after_heal" => {
-                let heal = convergence.last_heal?;
-                let is_tried = self.outcome.operations.iter().any(|operation| operation.invoked() >= Some(heal));
-                is_tried.then(|| Some(seconds(waited_since(Some(heal)))))
-            }
-            "op.latency" | "op.latency_p50" | "op.latency_p99" | "op.latency_max" => has_any("ops.unknown").then_some(None),
-            "window.latency" | "window.latency_p50" | "window.latency_p90" | "window.latency_p99" => {
-                has_any("window.unknown").then_some(None)
-            }
-            _ => None,
-        }
     }
 
     /// Reduces the report to what summaries of many runs need.
@@ -180,89 +122,58 @@ impl RunReport<'_> {
         let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
         let statuses = claims.filter(|claim| !claim.is_over_seeds()).map(|claim| claim.judge_run(self));
         let verdict = self.combined_verdict(statuses);
-        let open_checks = self.own_checks().filter(|check| check.verdict != Verdict::Ok);
-        let mut row = RunRow {
+        let mut notes = self.notes.clone();
+        notes.notes.extend(self.run_caveats().into_iter().chain(self.untested()));
+        RunRow {
             seed: self.seed,
             digest: self.outcome.digest,
             verdict,
-            checks: self.own_checks().map(|check| (check.name, check.verdict.clone())).collect(),
-            findings: open_checks.map(|check| finding_of(check, &self.outcome)).collect(),
+            checks: self.own_checks().cloned().collect(),
             metrics: self.metrics.clone(),
             slices: self.slices.clone(),
             latencies: self.latencies().into_owned(),
-            notes: RunNotes {
-                caveats: self.run_caveats(),
-                censored: self.censored.clone(),
-                untested: self.untested(),
-                ..self.value_notes()
-            },
-        };
-        let lacks_slice = row.slices.iter().any(|(_, value)| value.is_none());
-        if !self.plan.derived_metrics.is_empty() && (lacks_slice || row.notes.noted_metrics().next().is_some()) {
-            qualify_derived_metrics(&self.plan.for_seed(self.seed), &mut row);
+            notes,
         }
-        row
     }
 
-    pub fn run_caveats(&self) -> Vec<RunCaveat> {
+    pub fn run_caveats(&self) -> Vec<RunNote> {
         let mut caveats = Vec::new();
         if let Ending { at, violated: Some(check), .. } = self.ending() {
             let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));
-            caveats.push(RunCaveat { kind: CaveatKind::EndedEarly, detail });
+            caveats.push(RunNote::of_run(NoteKind::EndedEarly, detail));
         }
         // A panic has ended the run as a violation.
         let cause = self.outcome.cut_short.as_ref().filter(|_| self.outcome.panic().is_none());
-        caveats.extend(cause.map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }));
-        let idle = self.faults_without_effect().into_iter().map(|fault| (fault.result, fault.description));
-        let (untriggered, mut faults): (Vec<_>, Vec<_>) = idle.partition(|(result, _)| *result == FaultResult::NotTriggered);
-        let late_changes = self.plan.network.changes.iter().filter(|change| change.at >= self.outcome.ended);
-        faults.extend(late_changes.map(|change| (FaultResult::TooLate, format!("{change:#}: the run had already ended"))));
-        caveats.extend(listing(CaveatKind::FaultWithoutEffect, faults.into_iter().map(|(_, text)| text).collect()));
-        caveats.extend(listing(CaveatKind::TriggerWithoutEffect, untriggered.into_iter().map(|(_, text)| text).collect()));
-        let steps = self.plan.settings.steps.iter().zip(&self.outcome.step_effects);
-        let idle_steps = steps.filter(|(_, effect)| effect.count == 0).map(|(step, effect)| describe_step(step, effect));
-        caveats.extend(listing(CaveatKind::StepWithoutEffect, idle_steps.collect()));
+        caveats.extend(cause.map(|cause| RunNote::of_run(NoteKind::CutShort, cut_short::describe(cause))));
+        let idle = self.idle_parts();
+        for kind in [NoteKind::FaultWithoutEffect, NoteKind::TriggerWithoutEffect, NoteKind::StepWithoutEffect] {
+            caveats.extend(listing(
+                kind,
+                idle.iter().filter(|part| part.kind == kind).map(|part| part.description.clone()).collect(),
+            ));
+        }
         let causes = self.causes_of_marks();
-        for kind in [CaveatKind::LimitedByOption, CaveatKind::LimitedTail, CaveatKind::NeedlessRetries] {
+        for kind in [NoteKind::LimitedByOption, NoteKind::LimitedTail, NoteKind::NeedlessRetries] {
             let of_kind = causes.iter().filter(|cause| cause.symptom.caveat() == Some(kind));
             caveats.extend(listing(kind, of_kind.map(|cause| cause.text.clone()).collect()));
         }
-        caveats.extend(self.plan.only_measures.then(|| RunCaveat::plain(CaveatKind::Unjudged)));
+        caveats.extend(self.plan.only_measures.then(|| RunNote::of_run(NoteKind::Unjudged, String::new())));
         let probe_messages = self.metric(PROBE_MESSAGES).filter(|count| *count > 0.0 && self.plan.has_probes());
         let probe_traffic = probe_messages.map(|count| format!("{PROBE_MESSAGES} is {}", format_count(count as u64)));
-        caveats.extend(probe_traffic.map(|detail| RunCaveat { kind: CaveatKind::ProbeTraffic, detail }));
+        caveats.extend(probe_traffic.map(|detail| RunNote::of_run(NoteKind::ProbeTraffic, detail)));
+        caveats.extend(
+            (self.outcome.stopped == StopReason::Converged)
+                .then(|| RunNote::of_run(NoteKind::StoppedAtConvergence, String::new())),
+        );
         caveats
-            .extend((self.outcome.stopped == StopReason::Converged).then(|| RunCaveat::plain(CaveatKind::StoppedAtConvergence)));
-        caveats
-    }
-}
-
-/// The metrics of the gaps that end with this recovery.
-fn gaps_until(recovery: &str) -> &'static [&'static str] {
-    match recovery {
-        "availability.recovery" => &["availability.longest_gap"],
-        "reads.recovery" => &["reads.longest_gap"],
-        "writes.recovery" => &["writes.longest_gap"],
-        "leader.recovery" => &["leader.longest_gap", "leader.total_gap"],
-        _ => &[],
-    }
-}
-
-/// The listed value of a derived metric follows the fixed rules for missing inputs. Notes its reading where that differs.
-fn qualify_derived_metrics(plan: &Plan, row: &mut RunRow) {
-    for derived in &plan.derived_metrics {
-        let reading = derived.formula.read(&|metric| row.reading(metric));
-        if reading != row.reading(&derived.metric) {
-            row.notes.readings.push((derived.metric.name.clone(), reading));
-        }
     }
 }
 
 /// `None` without items.
-fn listing(kind: CaveatKind, mut items: Vec<String>) -> Option<RunCaveat> {
+fn listing(kind: NoteKind, mut items: Vec<String>) -> Option<RunNote> {
     items.dedup();
     let further = items.len().saturating_sub(NAMED_MAX);
     items.truncate(NAMED_MAX);
     items.extend((further > 0).then(|| format!("and {} more", format_count(further as u64))));
-    (!items.is_empty()).then(|| RunCaveat { kind, detail: items.join("; ") })
+    (!items.is_empty()).then(|| RunNote::of_run(kind, items.join("; ")))
 }

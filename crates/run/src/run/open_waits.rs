@@ -1,68 +1,62 @@
-//! Finds how long a run must last for its bounds on waits. A wait that is no open work, such as that for a leader, or one that is
-//! stuck, may be open when the run rests. It says nothing about a bound that it has yet to reach.
+//! Finds how long a run must go on for its bounds. A wait that is no open work, such as that for a leader, or one that is stuck, may be
+//! open when the run rests. Its range then decides only the bounds that it has outlasted.
 
 use super::RunReport;
 use super::continuation::work;
 use super::reruns::work_budget;
 use quorate_engine::outcome::StopReason;
-use quorate_engine::time::{Nanos, SECOND, Time, seconds};
-use quorate_scenario::expect::{Claim, Comparator, RunResults, Subject};
-use quorate_scenario::metrics::{Horizon, REST_TIME, Trait, Unit};
-use quorate_scenario::omissions::{Limit, Omission};
-use quorate_scenario::reading::Reading;
+use quorate_engine::time::{Nanos, SECOND};
+use quorate_scenario::expect::{Claim, RunResults, Statistic, Subject, VerdictStatus};
+use quorate_scenario::metrics::{Horizon, Kind, Meaning, Unit};
+
+/// The bounds of a run that open waits leave undecided.
+pub(super) struct OpenWaits {
+    /// The low end of each wait. If a longer run has the same, no further time can decide anything.
+    pub(super) lows: Vec<f64>,
+    /// The first further time to try.
+    pub(super) quiet: Nanos,
+    /// The longest further time that the run can afford.
+    pub(super) quiet_max: Nanos,
+}
 
 impl RunReport<'_> {
-    /// The time by which each open wait has ended or missed its bound. `None` if none is open, or the run cannot go on for so long.
-    pub(super) fn end_of_open_waits(&self) -> Option<Time> {
-        let whole = self.whole();
-        if self.plan.protocol.is_opaque || whole.cut_short.is_some() || whole.stopped != StopReason::Duration {
+    /// `None` if there are none, or the run cannot go on.
+    pub(super) fn open_waits(&self) -> Option<OpenWaits> {
+        let (whole, mut lows, mut quiet) = (self.whole(), Vec::new(), 0);
+        if whole.cut_short.is_some() || whole.stopped != StopReason::Duration {
             return None;
         }
-        let affordable = self.plan.duration.saturating_mul(work_budget(self.plan, whole) / work(whole).max(1));
-        let bounds = self.plan.expectations.iter().filter_map(|expectation| self.unreached_bound(&expectation.claim));
-        let longest = bounds.map(|bound| (bound * SECOND as f64) as Nanos).filter(|bound| *bound <= affordable).max()?;
-        // A run contains only the events before its end.
-        Some(Time(whole.end().0.saturating_add(longest).saturating_add(1)))
-    }
-
-    /// The claim's upper bound in seconds, if it is on a wait that is open and not longer than that.
-    fn unreached_bound(&self, claim: &Claim) -> Option<f64> {
-        let Claim::Compare(comparison) = claim else { return None };
-        let is_upper_bound = matches!(comparison.comparator, Comparator::Less | Comparator::AtMost);
-        let waited = match &comparison.subject {
-            Subject::Rate(condition) => return self.unreached_bound(condition),
-            _ if !is_upper_bound => return None,
-            Subject::Operations(..) => self.age_of_open_operations()?,
-            Subject::EachRun(metric) | Subject::Statistic(_, metric) if metric.unit == Unit::Seconds => {
-                self.age_of_open_wait(&metric.name)?
+        for expectation in &self.plan.expectations {
+            let claim = condition_of(&expectation.claim);
+            let (Claim::Compare(comparison), count) = (claim, lows.len()) else { continue };
+            // A wait that has missed the bound by itself may yet leave the mean of many runs within it.
+            let needs_end = matches!(comparison.subject, Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _));
+            if !needs_end && claim.judge_run(self) != VerdictStatus::Undecided {
+                continue;
             }
-            _ => return None,
-        };
-        (waited <= comparison.bound).then_some(comparison.bound)
-    }
-
-    fn age_of_open_wait(&self, metric: &str) -> Option<f64> {
-        if metric == REST_TIME || Horizon::of_metric(self.plan.protocol.metrics, metric) != Horizon::Rest {
-            return None;
+            let can_change = |meaning: Meaning| meaning.horizon == Horizon::Rest || meaning.kind == Kind::Latency;
+            let inputs = claim.inputs().into_iter().filter(|input| input.check().is_none() && can_change(input.meaning));
+            let values = inputs.map(|input| self.value(&input)).chain(claim.pools_latencies().then(|| comparison.value_in(self)));
+            lows.extend(
+                values
+                    .flatten()
+                    .filter(|value| value.range.high == f64::INFINITY && !value.range.is_point())
+                    .map(|value| value.range.low),
+            );
+            if lows.len() > count {
+                let is_time = comparison.subject.unit() == Unit::Seconds && comparison.bound > 0.0;
+                quiet = quiet.max(if is_time { (comparison.bound * SECOND as f64) as Nanos } else { self.plan.duration });
+            }
         }
-        if Trait::OperationLatency.is_of(metric) {
-            return self.age_of_open_operations();
-        }
-        let Some(listed) = self.metric(metric) else {
-            let Reading::Never(waited) = self.value_notes().reading(metric)? else { return None };
-            return Some(waited.unwrap_or(0.0));
-        };
-        self.marks_of(metric).into_iter().find_map(|mark| match mark {
-            Omission::UnfinishedWaits { oldest, .. } => Some(oldest.map_or(0.0, seconds)),
-            Omission::Limit(Limit::LowerBound) => Some(listed),
-            _ => None,
-        })
+        let quiet_max = self.plan.duration.saturating_mul(work_budget(self.plan, whole) / work(whole).max(1));
+        (!lows.is_empty()).then_some(OpenWaits { lows, quiet: quiet.min(self.plan.duration), quiet_max })
     }
+}
 
-    /// How long the oldest has waited.
-    fn age_of_open_operations(&self) -> Option<f64> {
-        let whole = Some(self.whole()).filter(|whole| whole.open_work.operation_count > 0)?;
-        let open = whole.operations.iter().filter(|operation| operation.ended().is_none());
-        Some(seconds(whole.end().since(open.filter_map(|operation| operation.invoked()).min()?)))
+/// What a claim demands of one run.
+fn condition_of(claim: &Claim) -> &Claim {
+    match claim {
+        Claim::Compare(comparison) if let Subject::Rate(condition) = &comparison.subject => condition_of(condition),
+        _ => claim,
     }
 }

@@ -1,6 +1,5 @@
 //! Measures the parts of a run: those that its protocol reports, and its regions.
 
-use super::WindowedRun;
 use super::horizons::Outcomes;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::id::NodeId;
@@ -9,9 +8,10 @@ use quorate_engine::setup::Setup;
 use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::metric_of_table;
 use quorate_harness::parts::{PartColumn, PartOperations, PartTable};
-use quorate_scenario::metrics::PROGRAM;
+use quorate_scenario::metrics::general::on_request::PROGRAM;
+use quorate_scenario::metrics::{self, Metric};
 use quorate_scenario::plan::Plan;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 /// The metrics of the clients in one region: four for the run, and the same for the measurement window.
 const REGION_METRICS: [MetricInfo; 8] = [
@@ -34,21 +34,23 @@ pub(crate) const REGION_TABLE: PartTable = PartTable::new(&[
 
 /// Each name under which a real program reports values is a row.
 pub(crate) const PROGRAM_TABLE: PartTable = PartTable::new(&[
-    PartColumn::high_is_worse(PROGRAM[0].name),
-    PartColumn::high_is_worse(PROGRAM[1].name),
-    PartColumn::high_is_worse(PROGRAM[2].name),
-    PartColumn::high_is_worse(PROGRAM[3].name),
-    PartColumn::high_is_worse(PROGRAM[4].name),
+    PartColumn::high_is_worse(PROGRAM[0].info.name),
+    PartColumn::high_is_worse(PROGRAM[1].info.name),
+    PartColumn::high_is_worse(PROGRAM[2].info.name),
+    PartColumn::high_is_worse(PROGRAM[3].info.name),
+    PartColumn::high_is_worse(PROGRAM[4].info.name),
 ]);
 
 /// Splits a name such as `service.wait(db)` into the metric and the part. Returns `None` for other names.
-pub(crate) fn metric_and_part<'n>(plan: &Plan, name: &'n str) -> Option<(&'static MetricInfo, &'n str)> {
+pub(crate) fn metric_and_part<'n>(plan: &Plan, name: &'n str) -> Option<(&'static Metric, &'n str)> {
     let (metric, part) = name.strip_suffix(')')?.split_once('(')?;
     Some((find_part_metric(plan, metric)?, part))
 }
 
-pub(crate) fn find_part_metric(plan: &Plan, name: &str) -> Option<&'static MetricInfo> {
-    plan.protocol.metrics.iter().chain(&REGION_METRICS).chain(&PROGRAM).find(|metric| metric.name == name)
+pub(crate) fn find_part_metric(plan: &Plan, name: &str) -> Option<&'static Metric> {
+    static OF_REGIONS: LazyLock<[Metric; 8]> = LazyLock::new(|| REGION_METRICS.each_ref().map(metrics::declare));
+    let own = metrics::own_metrics(plan.protocol.0);
+    own.iter().chain(&*OF_REGIONS).chain(&PROGRAM).find(|metric| metric.name == name)
 }
 
 /// Selects the metrics of parts from all that a protocol has reported.
@@ -79,7 +81,7 @@ pub(super) fn measure_regions(plan: &Plan, seed: u64, outcomes: Outcomes<'_>) ->
     if in_run.len() < 2 {
         return Vec::new();
     }
-    let in_window = plan.window_margins().map(|_| group(&mut WindowedRun::new(plan, &setup, outcomes.at_duration).operations()));
+    let in_window = plan.window_margins().map(|_| group(&mut plan.windowed(&setup, outcomes.at_duration).operations()));
     let mut measured: Vec<(Arc<str>, Option<f64>)> = Vec::new();
     for (regions, metrics) in [in_run, in_window.unwrap_or_default()].iter().zip(REGION_METRICS.chunks(4)) {
         for (index, region) in regions {

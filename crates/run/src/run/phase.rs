@@ -1,10 +1,12 @@
 //! Repeats some of many runs with later faults, to find the values that depend on the phase in which a fault at a fixed time meets
 //! the protocol's timers. [`crate::measure::phase`] draws the conclusion.
 
+use super::request::{id_of_scenario, measure_run};
 use super::wanted::WantedMetrics;
-use super::{ReportDetail, RunFailure, RunReport, Verify, hangs, id_of_scenario, launcher, measure_run};
-use crate::measure::RunRow;
-use crate::measure::phase::{FixedFaults, REPETITIONS_MAX, ShiftedRun};
+use super::{ReportDetail, RunFailure, RunReport, Verify, hangs, launcher};
+use crate::estimate::phase::REPETITIONS_MAX;
+use crate::value::RunRow;
+use crate::value::{FixedFaults, ShiftedRun};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::periods::PeriodicTimer;
 use quorate_engine::time::Nanos;

@@ -1,21 +1,21 @@
 //! Summarises all metrics over any number of seeds of one plan, in bounded memory. Exact quantiles, confidence intervals and the
 //! combined digest need several passes, so their inputs are kept in columns.
 
-use super::multi_run::{combined_digest_of, summarise_values};
+use super::multi_run::combined_digest_of;
 use super::parts::metric_and_part;
-use super::run_set::{NO_IO, RunSet};
 use super::wanted::WantedMetrics;
-use super::{DiagnosisTally, MarkTally, RunSummary};
-use crate::measure::columns::{Column, MetricColumn, SpillFile};
-use crate::measure::{Coverage, Distribution, Measure, RunRow};
+use super::{DiagnosisTally, MarkTally, OperationLatencies, RunSummary};
+use crate::estimate::columns::{Column, MetricColumn, SpillFile};
+use crate::estimate::{Coverage, Distribution, Measure};
+use crate::judge::{NO_IO, RunSet};
+use crate::value::RunRow;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::outcome::Digest;
 use quorate_harness::hosted::intern;
-use quorate_scenario::expect::{MetricRef, Statistic, StoppingRule};
-use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::expect::{MetricRef, RunResults, Statistic, StoppingRule};
+use quorate_scenario::metrics;
 use quorate_scenario::plan::Plan;
-use quorate_scenario::reading::Reading;
-use quorate_scenario::statistics::LatencyScope;
+use quorate_scenario::statistics::{Latencies, LatencyScope, Summary};
 use std::io;
 use std::sync::Arc;
 
@@ -26,33 +26,34 @@ pub struct PlanRuns<'p> {
     runs: RunSet<'p>,
     digests: Column<Digest>,
     /// The metrics, followed by the plan's slices.
-    metrics: Vec<(&'p str, Unit, MetricColumn)>,
+    metrics: Vec<(MetricRef, MetricColumn)>,
     /// The metrics of parts, in the order of their first appearance, and the position of each. A column omits the runs without a value.
-    parts: Vec<(&'static str, Unit, MetricColumn)>,
+    parts: Vec<(MetricRef, MetricColumn)>,
     part_positions: ChunkMap<&'static str, usize>,
     /// Counts only the runs that have a note on the metric. The column has what the unfinished ones exceed.
     qualified: ChunkMap<Arc<str>, (Coverage, MetricColumn)>,
+    of_answers: ChunkSet<Arc<str>>,
 }
 
 impl<'p> PlanRuns<'p> {
     /// Keeps about `memory_bytes` of results in memory and writes the rest to `file`. The summary does not depend on the budget,
     /// and the file is not used until the budget is spent.
     pub fn new(plan: &'p Plan, memory_bytes: usize, file: impl SpillFile + 'static) -> PlanRuns<'p> {
-        let mut runs = RunSet::new(&plan.expectations, Some(plan.protocol.0), memory_bytes, Box::new(file));
+        let mut runs = RunSet::new(&plan.expectations, memory_bytes, Box::new(file));
         runs.pool_latencies();
         for metric in plan.slices.iter().filter(|metric| metric.is_derived()) {
-            runs.add_measure(Measure::of_metric(Statistic::Mean, metric, Some(plan.protocol.0)), None);
+            runs.add_measure(Measure::of_metric(Statistic::Mean, metric));
         }
-        let metrics = metrics::for_protocol(plan.protocol.0).map(|metric| (metric.name, Unit::of_metric(metric)));
-        let slices = plan.slices.iter().map(|slice| (&*slice.name, slice.unit));
+        let metrics = metrics::for_protocol(plan.protocol.0).map(MetricRef::of).chain(plan.slices.iter().cloned());
         PlanRuns {
             plan,
             runs,
             digests: Column::new(),
-            metrics: metrics.chain(slices).map(|(name, unit)| (name, unit, MetricColumn::new())).collect(),
+            metrics: metrics.map(|metric| (metric, MetricColumn::new())).collect(),
             parts: Vec::new(),
             part_positions: ChunkMap::new(),
             qualified: ChunkMap::new(),
+            of_answers: ChunkSet::new(),
         }
     }
 
@@ -70,7 +71,7 @@ impl<'p> PlanRuns<'p> {
     pub fn add_run(&mut self, run: &RunRow) -> io::Result<()> {
         self.runs.add_run(run)?;
         let store = &mut self.runs.store;
-        for ((_, _, column), value) in self.metrics.iter_mut().zip(run.values()) {
+        for ((_, column), value) in self.metrics.iter_mut().zip(run.values()) {
             column.push(value, store)?;
         }
         for (name, value) in run.slices.iter().skip(self.plan.slices.len()).filter(|(_, value)| value.is_some()) {
@@ -79,20 +80,25 @@ impl<'p> PlanRuns<'p> {
             {
                 let name = intern(name);
                 self.part_positions.insert(name, self.parts.len());
-                self.parts.push((name, Unit::of_metric(metric), MetricColumn::new()));
+                self.parts.push((MetricRef::named(name, metric), MetricColumn::new()));
             }
             if let Some(position) = self.part_positions.get(&**name) {
-                self.parts[*position].2.push(*value, store)?;
+                self.parts[*position].1.push(*value, store)?;
             }
         }
         for name in ChunkSet::from_iter(run.notes.noted_metrics()) {
             let (coverage, bounds) =
                 self.qualified.entry(name.clone()).or_insert_with(|| (Coverage::default(), MetricColumn::new()));
-            if let Some(reading @ Reading::Never(exceeded)) = run.notes.reading(name) {
-                coverage.add_run(reading);
-                bounds.push(exceeded, store)?;
+            if let Some(value) = run.notes.unfinished(name) {
+                coverage.add_run(Some(value));
+                bounds.push(value.exceeds, store)?;
             }
-            coverage.add_omissions(run.notes.omissions_of(name));
+            coverage.notes.add_value(run.notes.notes_of(name));
+        }
+        for (name, _) in &run.notes.values {
+            if !self.of_answers.contains(name) && run.notes.lists_only_answers(name, run.metric(name)) {
+                self.of_answers.insert(name.clone());
+            }
         }
         self.digests.push(run.digest, store)
     }
@@ -110,14 +116,18 @@ impl<'p> PlanRuns<'p> {
         assert!(seeds > 0, "there must be at least one run to summarise");
         // The few requests of a shrunk or recorded run cannot be expected to reach every assertion.
         let judgement = self.runs.judge(rule, !plan.has_only_listed_requests())?;
-        let summary_of = |(name, unit, column): &(&str, Unit, MetricColumn)| summarise_values(column.iter(store), name, *unit);
+        let summary_of = |(metric, column): &(MetricRef, MetricColumn)| {
+            let noted = self.qualified.get(&metric.name).filter(|_| metric.meaning.is_wait);
+            let (numbers, unfinished) = (column.iter(store).flatten(), noted.map_or(0, |(coverage, _)| coverage.never));
+            Summary::in_passes(numbers.clone(), numbers.count() as u64, unfinished, metric.support())
+        };
         let mut summaries = store.read(|| Vec::from_iter(self.metrics.iter().map(summary_of)))?.into_iter();
-        let names = self.metrics[..self.metrics.len() - plan.slices.len()].iter().map(|(name, ..)| intern(name));
+        let names = self.metrics[..self.metrics.len() - plan.slices.len()].iter().map(|(metric, _)| intern(&metric.name));
         let mut metrics = Vec::from_iter(names.zip(&mut summaries));
-        store.read(|| metrics.extend(self.parts.iter().map(|part| (part.0, summary_of(part)))))?;
-        let operations = self.runs.pooled_latencies(LatencyScope::Run)?;
+        store.read(|| metrics.extend(self.parts.iter().map(|part| (intern(&part.0.name), summary_of(part)))))?;
+        let operations = OperationLatencies::of_set(&self.runs, LatencyScope::Run)?;
         let window_latencies = match plan.window_margins() {
-            Some(_) => self.runs.pooled_latencies(LatencyScope::Window)?,
+            Some(_) => OperationLatencies::of_set(&self.runs, LatencyScope::Window)?,
             None => operations.clone(),
         };
         let mut distributions = store.read(|| self.qualified_distributions())?;
@@ -132,6 +142,7 @@ impl<'p> PlanRuns<'p> {
             operations,
             window_latencies,
             distributions,
+            of_answers: self.of_answers.clone(),
             marks: MarkTally::default(),
             diagnoses: DiagnosisTally::default(),
             drawn: Vec::new(),
@@ -142,24 +153,31 @@ impl<'p> PlanRuns<'p> {
 
     /// Leaves out the derived metrics, and the checks.
     fn qualified_distributions(&self) -> Vec<Distribution> {
-        let is_plain = |name: &str| {
-            self.plan.slices.iter().all(|slice| *slice.name != *name || !slice.is_derived() && slice.check().is_none())
-        };
         let (shared, unnoted) = (self.runs.shared(), (Coverage::default(), MetricColumn::new()));
-        let distribution = |(name, unit, column): &(&str, Unit, MetricColumn)| {
-            let noted = self.qualified.get(*name);
-            if noted.is_none() && !shared.repetitions.affect(name) || !is_plain(name) {
+        let distribution = |(metric, column): &(MetricRef, MetricColumn)| {
+            let noted = self.qualified.get(&metric.name);
+            if noted.is_none() && !shared.repetitions.affect(&metric.name) || metric.is_derived() || metric.check().is_some() {
                 return None;
             }
-            let &(mut coverage, ref bounds) = noted.unwrap_or(&unnoted);
+            let (coverage, bounds) = noted.unwrap_or(&unnoted);
+            let mut coverage = coverage.clone();
             let [numbers, bounds] = [column, bounds].map(|column| column.iter(&self.runs.store).flatten());
             coverage.runs = self.runs.count;
             coverage.undefined = coverage.runs - coverage.never - numbers.clone().count() as u64;
-            let measure = Measure::of_metric(Statistic::Mean, &MetricRef::stored(name, *unit), None);
-            let distribution = measure.distribution(numbers, bounds, coverage, shared);
+            let measure = Measure::of_metric(Statistic::Mean, metric);
+            let distribution = measure.distribution(numbers, bounds, &coverage, shared);
             (noted.is_some() || distribution.is_biased()).then_some(distribution)
         };
         self.metrics.iter().filter_map(distribution).collect()
+    }
+}
+
+impl OperationLatencies {
+    /// `None` unless the set pools latencies, and an operation of the scope was answered.
+    pub fn of_set(runs: &RunSet<'_>, scope: LatencyScope) -> io::Result<Option<OperationLatencies>> {
+        let shared = runs.shared();
+        let runs = shared.latencies.into_iter().flat_map(|column| column.iter(shared.store));
+        shared.store.read(|| OperationLatencies::of(runs.map(|run| Latencies::select(run, scope))))
     }
 }
 

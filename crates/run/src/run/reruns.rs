@@ -11,7 +11,7 @@ mod lasting_faults;
 mod stranded;
 
 use super::continuation::{Continuation, work};
-use super::{answered, answered_operations, has_expectation_on, rest};
+use super::{answered, has_expectation_on, rest};
 pub(super) use lasting_faults::excuse_violations_that_await_repairs;
 use quorate_check::Verdict;
 use quorate_engine::fault::timeline::Impairment;
@@ -19,20 +19,13 @@ use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::RestLimits;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::{LoadModel, RequestTrace};
-use quorate_harness::check_info::CheckInfo;
+use quorate_harness::check_info::CheckKind;
 use quorate_harness::job::{Job, Report};
-use quorate_harness::judge::{
-    Finding, LINEARIZABLE, NOTHING_LEFT_OVER, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of,
-    verdict_of,
-};
+use quorate_harness::judge::{Finding, NOTHING_LEFT_OVER, Status, verdict_of};
 use quorate_harness::options::{OptionValue, Values};
-use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_scenario::expect::checks::ANSWERED;
+use quorate_scenario::metrics::analysis::operations::answered_operations;
 use quorate_scenario::plan::Plan;
-
-/// No later event undoes a violation of these checks.
-const SAFETY_CHECKS: [CheckInfo; 5] =
-    [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, READS_WERE_WRITTEN, DIGESTS_MATCH_STATES];
 
 /// Each quiet period is this many times as long as the one before. A violation stands only after one that is as long as the run.
 pub(super) const GROWTH: u64 = 4;
@@ -130,27 +123,26 @@ fn open_checks(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     if outcome.cut_short.is_some() {
         return Vec::new();
     }
-    let is_final =
-        |check: &str| is_of_safety(outcome, check) || check == ANSWERED.name && answered::has_timeout_expired(job, outcome);
+    let is_final = |finding: &Finding| {
+        is_of_safety(outcome, finding) || finding.check == ANSWERED.name && answered::has_timeout_expired(job, outcome)
+    };
     // The checks of programs judge only reads that came late enough.
-    let findings = report.checks.iter().filter(|check| check.verdict != Verdict::Ok).map(|check| finding_of(check, outcome));
-    let open = findings.filter(|finding| finding.is_refuted() || finding.status == Status::Undecided);
-    open.filter(|finding| !plan.protocol.is_opaque && !is_final(finding.check)).collect()
+    let open = report.checks.iter().filter(|finding| finding.is_refuted() || finding.status == Status::Undecided);
+    open.filter(|finding| !plan.protocol.is_opaque && !is_final(finding)).cloned().collect()
 }
 
-fn is_of_safety(outcome: &Outcome, check: &str) -> bool {
-    SAFETY_CHECKS.iter().any(|safety| safety.name == check)
-        || outcome.violations.iter().any(|violation| violation.broken.property == check)
+fn is_of_safety(outcome: &Outcome, finding: &Finding) -> bool {
+    finding.kind == CheckKind::Safety || outcome.violations.iter().any(|violation| violation.broken.property == finding.check)
 }
 
 /// Whether the check is violated, and would be in every longer run.
-pub(super) fn is_final_violation(report: &Report, check: &'static str) -> bool {
-    is_of_safety(&report.outcome, check) && report.finding(check).is_some_and(|finding| finding.is_refuted())
+pub(super) fn is_final_violation(report: &Report, check: &str) -> bool {
+    report.checks.of(check).is_some_and(|finding| finding.is_refuted() && is_of_safety(&report.outcome, finding))
 }
 
 /// Whether a longer run has a violation that no later event undoes, and that the run before it lacks.
 pub(super) fn has_new_final_violation(earlier: &Report, later: &Report) -> bool {
-    later.checks.iter().any(|check| is_final_violation(later, check.name) && !is_final_violation(earlier, check.name))
+    later.checks.iter().any(|finding| is_final_violation(later, finding.check) && !is_final_violation(earlier, finding.check))
 }
 
 /// Whether a longer run has decided all the checks that were `awaited`, or has failed for good.

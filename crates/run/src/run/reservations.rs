@@ -1,7 +1,7 @@
 //! Says where expectations that held show less than a reader would take them to.
 
 use super::RunSummary;
-use super::check_tally::failure_rate_bound;
+use crate::judge::check_tally::failure_rate_bound;
 use quorate_engine::event_queries::Query;
 use quorate_engine::latency::{Distribution, RandomDuration};
 use quorate_engine::nemesis::{FaultKind, TargetNodes};

@@ -4,12 +4,15 @@
 use super::continuation::{Continuation, work};
 use super::notes::Ending;
 use super::reruns::{self, GROWTH, QUIET_DURATIONS_MAX, QUIET_ROUNDS_MIN, longest_timer, longest_wait};
-use super::{WindowedRun, expected_checks, hangs, leftovers};
-use quorate_engine::outcome::{Outcome, StopReason};
+use super::{expected_checks, leftovers};
+use quorate_engine::outcome::{OperationOutcome, Outcome, StopReason};
 use quorate_engine::setup::RestLimits;
 use quorate_engine::time::{Nanos, Time};
+use quorate_harness::hosted::REAL_TIME;
 use quorate_harness::job::{Job, Report};
 use quorate_harness::judge::Status;
+use quorate_harness::options::OptionValue;
+use quorate_scenario::expect::checks::has_hung;
 use quorate_scenario::plan::Plan;
 
 /// The run waits for progress this many times as long as anything has taken or may take,
@@ -32,16 +35,19 @@ pub(super) struct WholeRun {
     pub(super) at_duration: Option<Report>,
     /// The time from the duration to the rest. `None` if the run has not come to rest.
     pub(super) rest_time: Option<Nanos>,
+    /// Whether further time could end a wait that is open, and would count.
+    pub(super) may_wait: bool,
 }
 
 /// `report` is that of the job, and `run` continues it. If it may go on at all, it does at least until `end_min`.
 pub(super) fn complete(job: &Job<'_>, report: Report, run: &mut Continuation<'_>, end_min: Time) -> WholeRun {
-    let mut whole = WholeRun { report, at_duration: None, rest_time: Some(0) };
+    let mut whole = WholeRun { report, at_duration: None, rest_time: Some(0), may_wait: false };
     let mut may_go_on = whole.finish_work(job, run);
     if may_go_on {
         whole.finish_acknowledged_updates(job, run);
     }
-    if may_go_on && end_min > whole.report.outcome.end() {
+    let is_program_busy = is_program_busy(run.plan, job, &whole.report.outcome);
+    if (may_go_on || is_program_busy) && end_min > whole.report.outcome.end() {
         whole.wait_until(end_min.max(run.end()), run);
     }
     for pass in 0.. {
@@ -50,11 +56,20 @@ pub(super) fn complete(job: &Job<'_>, report: Report, run: &mut Continuation<'_>
         whole.rest_time = Some(later.outcome.end().since(Time(job.setup.duration)));
         whole.advance_to(later);
     }
-    let has_open_check = whole.report.outcome.findings.iter().any(|finding| finding.status == Status::TooShort);
+    let has_open_check = whole.report.checks.iter().any(|finding| finding.status == Status::TooShort);
     if has_open_check {
         whole.rest_time = None;
     }
+    whole.may_wait = if run.plan.protocol.is_opaque { is_program_busy } else { whole.rest_time.is_some() };
     whole
+}
+
+/// A program has to start again in order to go on, so it does that only for a bound on the operations that are in flight. In real time,
+/// that would be another run.
+fn is_program_busy(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> bool {
+    let is_in_flight = |operation: &OperationOutcome| operation.invoked().is_some() && operation.ended().is_none();
+    let is_repeatable = plan.protocol.is_opaque && plan.options.get(REAL_TIME) != Some(OptionValue::Flag(true));
+    is_repeatable && outcome.operations.iter().any(is_in_flight) && !is_overloaded(plan, job, outcome)
 }
 
 /// Reviews the checks that a later event could change. If the run `may_go_on`, and going on decides them, returns that longer run.
@@ -62,7 +77,7 @@ fn judge_liveness(job: &Job<'_>, report: &mut Report, run: &mut Continuation<'_>
     let plan = run.plan;
     expected_checks::skip_pending_deadlines(plan, report);
     leftovers::require_rest(plan, job, report);
-    if hangs::has_report_hung(report) || has_reached_final_check(job, &report.outcome) {
+    if has_hung(&report.checks) || has_reached_final_check(job, &report.outcome) {
         return None;
     }
     reruns::excuse_violations_that_await_repairs(job, report, run);
@@ -161,7 +176,7 @@ impl WholeRun {
 }
 
 pub(super) fn is_overloaded(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> bool {
-    WindowedRun::new(plan, job.setup, outcome).overload().is_some()
+    plan.windowed(job.setup, outcome).overload().is_some()
 }
 
 /// The number of acknowledged updates that have not reached all replicas.

@@ -3,12 +3,12 @@
 
 use super::RunSummary;
 use super::hangs::is_fatal_hang;
-use super::has_only_rate_expectations;
-use crate::measure::RunRow;
-use quorate_check::Verdict;
+use crate::judge::has_only_rate_expectations;
+use crate::value::RunRow;
 use quorate_harness::hosted::PYTHON_CONDUCT;
+use quorate_harness::judge::Status;
 use quorate_scenario::expect::checks::NO_STORM;
-use quorate_scenario::expect::{Claim, DEFAULT_SEEDS_MAX, RunResults, SequentialTest, StoppingRule, VerdictStatus};
+use quorate_scenario::expect::{DEFAULT_SEEDS_MAX, RunResults, SequentialTest, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
 
 /// A statistic that is close to its bound gets up to this many times the default number of seeds.
@@ -77,10 +77,8 @@ impl<'p> StoppingTest<'p> {
         self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
         self.has_hung |= is_fatal_hang(self.plan, run);
         if self.plan.points > 0 && !self.is_fixed_sample {
-            let is_violated =
-                |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
             self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
-                || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
+                || PYTHON_CONDUCT.iter().any(|check| run.checks.has(check.name, Status::Violated));
         }
     }
 
@@ -96,9 +94,8 @@ impl<'p> StoppingTest<'p> {
 
     /// Whether all runs of the budget fail the plan, whatever follows `last_run`, which was added last.
     pub fn has_failed_for_good(&self, last_run: &RunRow) -> bool {
-        let is_fatal = |(check, verdict): &(&str, Verdict)| {
-            matches!(verdict, Verdict::Violation(_)) && !has_only_rate_expectations(&self.plan.expectations, check)
-        };
-        last_run.checks.iter().any(is_fatal) || self.tests.iter().any(SequentialTest::has_failed_for_good)
+        let mut violations = last_run.checks.violations();
+        violations.any(|finding| !has_only_rate_expectations(&self.plan.expectations, finding.check))
+            || self.tests.iter().any(SequentialTest::has_failed_for_good)
     }
 }

@@ -1,21 +1,17 @@
 //! Finds what one run has not tested: a fault that struck nothing, a bound that could not be missed, or anything at all.
 
 use super::RunReport;
-use super::faults::{describe_step, fault_text};
-use super::measure::{fault_times, has_unreported_updates, operations};
-use crate::measure::untested::{TestSubject, Untested};
-use quorate_check::Verdict;
+use super::faults::fault_text;
+use crate::value::{self, RunNote};
 use quorate_engine::event_queries::EventSource;
 use quorate_engine::fault::Fault;
 use quorate_engine::message::MessagePurpose;
-use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::topology::Topology;
-use quorate_engine::workload::Access;
-use quorate_harness::job::Check;
-use quorate_scenario::expect::checks::conduct_checks;
+use quorate_harness::check_info::CheckKind;
+use quorate_harness::judge::Finding;
 use quorate_scenario::expect::{Claim, Comparator, Comparison, MetricRef, MetricSource, RunResults, Subject};
-use quorate_scenario::metrics::Trait;
+use quorate_scenario::metrics::Kind;
 
 impl RunReport<'_> {
     /// The number of checks that were judged, whatever their verdicts.
@@ -23,27 +19,27 @@ impl RunReport<'_> {
         self.judged_checks().count()
     }
 
-    fn judged_checks(&self) -> impl Iterator<Item = &Check> {
-        self.own_checks().filter(|check| !matches!(check.verdict, Verdict::NotJudged(_)))
+    fn judged_checks(&self) -> impl Iterator<Item = &Finding> {
+        self.own_checks().filter(|finding| finding.status.is_judged())
     }
 
-    pub(super) fn untested(&self) -> Vec<Untested> {
-        let mut untested = Vec::from_iter(self.why_nothing_is_judged().map(|reason| Untested::part("checks", reason.into())));
+    pub(super) fn untested(&self) -> Vec<RunNote> {
+        let mut untested = Vec::from_iter(self.why_nothing_is_judged().map(|reason| untested_part("checks", reason.into())));
         // A recording lists every fault that its run drew, and many of those have no effect.
         if self.plan.schedule.digest.is_none() {
-            untested.extend(self.idle_parts());
+            untested.extend(self.parts_without_effect());
         }
         for kind in self.plan.settings.delays_by_kind.keys() {
             let reason = self.why_kind_is_unknown(kind).map(|reason| format!("network.delay-by-kind has no effect: {reason}"));
-            untested.extend(reason.map(|reason| Untested::part(format!("delay of {kind}"), reason)));
+            untested.extend(reason.map(|reason| untested_part(format!("delay of {kind}"), reason)));
         }
         for kind in &self.plan.settings.priorities {
             let reason = self.why_kind_is_unknown(kind).map(|reason| format!("network.priorities has no effect: {reason}"));
-            untested.extend(reason.map(|reason| Untested::part(format!("priority of {kind}"), reason)));
+            untested.extend(reason.map(|reason| untested_part(format!("priority of {kind}"), reason)));
         }
         for expectation in &self.plan.expectations {
-            let subject = || TestSubject::Expectation(expectation.name.clone());
-            untested.extend(self.why_vacuous(&expectation.claim).map(|reason| Untested { subject: subject(), reason }));
+            let subject = || value::Subject::Expectation(expectation.name.clone());
+            untested.extend(self.why_vacuous(&expectation.claim).map(|reason| RunNote::untested(subject(), reason)));
         }
         untested
     }
@@ -54,7 +50,7 @@ impl RunReport<'_> {
         let mut claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
         if has_only_failures {
             // Code that does nothing behaves well, and meets every bound on its cost.
-            let has_case = self.judged_checks().any(|check| conduct_checks().all(|conduct| conduct != check.name));
+            let has_case = self.judged_checks().any(|finding| finding.kind != CheckKind::Conduct);
             let is_tested = has_case || !claims.all(is_met_by_idleness);
             return (!is_tested).then_some("no operation succeeded, so no check had anything to judge");
         }
@@ -62,58 +58,22 @@ impl RunReport<'_> {
         (expects_nothing && self.judged_check_count() == 0).then_some("no check had anything to judge, and nothing is expected")
     }
 
-    fn idle_parts(&self) -> Vec<Untested> {
-        let faults = self.faults_without_effect().into_iter().map(|fault| (fault.name, fault.description));
-        let changes = (1..).zip(&self.plan.network.changes).filter(|(_, change)| change.at >= self.outcome.ended);
-        let changes =
-            changes.map(|(number, change)| (format!("change {number}"), format!("{change:#}: the run had already ended")));
-        let steps = (1..).zip(self.plan.settings.steps.iter().zip(&self.outcome.step_effects));
-        let steps = steps.filter(|(_, (_, effect))| effect.count == 0);
-        let steps = steps.map(|(number, (step, effect))| (format!("step {number}"), describe_step(step, effect)));
-        let mut parts = Vec::from_iter(faults.chain(self.faults_beside_the_traffic()).chain(changes).chain(steps));
+    fn parts_without_effect(&self) -> Vec<RunNote> {
+        let idle = self.idle_parts().into_iter().map(|part| (part.name, part.description));
+        let mut parts = Vec::from_iter(idle.chain(self.faults_beside_the_traffic()));
         parts.dedup_by(|(later, _), (earlier, _)| later == earlier);
-        parts.into_iter().map(|(name, text)| Untested::part(name, format!("a planned fault never struck: {text}"))).collect()
+        parts.into_iter().map(|(name, text)| untested_part(name, format!("a planned fault never struck: {text}"))).collect()
     }
 
     /// Why no run like this one could miss the bound.
     fn why_vacuous(&self, claim: &Claim) -> Option<String> {
         let inputs = claim.inputs();
-        if self.lacks_update() && inputs.iter().any(|input| Trait::Convergence.is_of(&input.name)) {
-            return Some("the replicas had no update to converge on".to_string());
-        }
-        let is_bounded = |names: &[&str]| inputs.iter().any(|input| names.contains(&&*input.name));
-        if is_bounded(&["updates.lost"]) && !self.has_acknowledged_update() {
-            return Some("no update was acknowledged, so none could be lost".to_string());
-        }
-        if is_bounded(&["updates.lost"]) && has_unreported_updates(self.plan, self.whole()) {
-            return Some(
-                "updates succeeded, but the protocol does not report which it accepted, so no loss would show".to_string(),
-            );
-        }
-        if is_bounded(&["availability.recovery", "reads.recovery", "writes.recovery"]) && !self.has_operation_after_fault() {
-            return Some("no operation followed a fault, so there was nothing to recover".to_string());
+        let mut of_inputs = self.circumstances.reasons.iter().filter(|it| inputs.iter().any(|input| *input.name == *it.metric));
+        if let Some(reason) = of_inputs.find_map(|it| it.untested) {
+            return Some(reason.to_string());
         }
         let mut kinds = inputs.iter().filter(|_| !demands_zero(claim)).flat_map(|input| self.kinds_selected_by(input));
         kinds.find_map(|kind| self.why_kind_is_unknown(kind))
-    }
-
-    fn lacks_update(&self) -> bool {
-        // A program has no coverage in any run, and no time without an update.
-        !self.plan.protocol.is_opaque
-            && self.metric("convergence.time") == Some(0.0)
-            && self.metric("convergence.coverage").is_none()
-    }
-
-    fn has_acknowledged_update(&self) -> bool {
-        let mut writes = operations(self.plan, self.whole(), Access::Write);
-        self.whole().convergence.updates.iter().any(|update| update.acknowledged)
-            || writes.any(|write| write.status == OperationStatus::Ok)
-    }
-
-    fn has_operation_after_fault(&self) -> bool {
-        let Some(first_fault) = fault_times(&self.outcome).first().copied() else { return false };
-        let mut started = self.outcome.operations.iter().filter(|operation| operation.invoked().is_some());
-        started.any(|operation| operation.ended().is_none_or(|ended| ended >= first_fault))
     }
 
     /// The planned cuts and degradations that met no message, on a topology where the named nodes may never talk to each other. On
@@ -151,6 +111,10 @@ impl RunReport<'_> {
     }
 }
 
+fn untested_part(name: impl Into<String>, reason: String) -> RunNote {
+    RunNote::untested(value::Subject::Part(name.into()), reason)
+}
+
 fn demands_zero(claim: &Claim) -> bool {
     match claim {
         Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => demands_zero(condition),
@@ -165,6 +129,6 @@ fn is_met_by_idleness(claim: &Claim) -> bool {
     if let Subject::Rate(condition) = &comparison.subject {
         return claim.is_lower_bound() && is_met_by_idleness(condition);
     }
-    let counts_operations = |input: &MetricRef| input.name.starts_with("op") || input.name.contains("availability");
+    let counts_operations = |input: &MetricRef| matches!(input.meaning.kind, Kind::Operations | Kind::Latency);
     (comparison.comparator.is_upper_bound() || demands_zero(claim)) && !claim.inputs().iter().any(counts_operations)
 }

@@ -4,7 +4,7 @@
 pub mod bodies;
 pub mod faults;
 
-use crate::run::{RunFailure, WindowedRun, record_with_evidence};
+use crate::run::{RunFailure, record_with_evidence};
 use quorate_engine::NodeId;
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
@@ -93,9 +93,9 @@ fn write_out_if(plan: &Plan, seed: u64, scope: ScheduleScope, fits: &dyn Fn(&Scr
     if plan.window_margins().is_some() {
         // Listed operations start later and end earlier than their population. Shorter margins keep the window where it was.
         let (original_setup, explicit_setup) = (plan.setup(seed), explicit_plan.setup(seed));
-        let original = WindowedRun::new(plan, &original_setup, &outcome).periods;
+        let original = plan.windowed(&original_setup, &outcome).periods;
         let unlimited = with_margins(explicit_plan, None);
-        let active = WindowedRun::new(&unlimited, &explicit_setup, &outcome).periods;
+        let active = unlimited.windowed(&explicit_setup, &outcome).periods;
         let warm_up = original.first().zip(active.first()).map(|(original, active)| original.0.since(active.0));
         let cool_down = original.last().zip(active.last()).map(|(original, active)| active.1.since(original.1));
         let margins = warm_up.zip(cool_down).map(|(warm_up, cool_down)| WindowMargins::new(warm_up, cool_down));

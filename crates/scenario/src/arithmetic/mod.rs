@@ -3,6 +3,7 @@
 
 pub(crate) mod comparator;
 mod expression;
+mod interval;
 pub mod list;
 mod number;
 mod operator;

@@ -7,10 +7,12 @@ mod state;
 mod value;
 
 use crate::arithmetic::NameResolver;
-use crate::metrics::Unit;
+use crate::metrics::{Direction, Horizon, Kind, Meaning, Unit};
 use crate::statistics::Quantile;
 pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
+use quorate_engine::Time;
+use quorate_engine::event_queries::EventSource;
 use quorate_engine::event_queries::Query;
 use quorate_engine::id::NodeSet;
 use quorate_harness::hosted::intern;
@@ -36,20 +38,36 @@ pub struct EventMeasure {
 pub struct EventCall {
     /// The canonical spelling, without parameters.
     pub text: &'static str,
-    /// Whether the query waits for events, which may not come before the run ends.
-    pub(crate) waits: bool,
-    pub(crate) counts_unfinished: bool,
+    /// Whether it measures only a period of the run.
+    pub(crate) has_period: bool,
 }
 
 impl EventMeasure {
     pub(crate) fn call(&self) -> EventCall {
-        EventCall {
-            text: intern(&self.name),
-            waits: matches!(
-                self.query,
-                Query::First { .. } | Query::Spread { .. } | Query::Arrivals { .. } | Query::CatchUp { .. }
-            ),
-            counts_unfinished: self.statistic == EventStatistic::Unfinished,
+        let mut periods = self.query.selections().map(|selection| &selection.period).chain(self.query.period_of_updates());
+        EventCall { text: intern(&self.name), has_period: periods.any(|period| *period != (Time::ZERO..Time::NEVER)) }
+    }
+
+    pub(crate) fn meaning(&self) -> Meaning {
+        let is_time = self.unit == Unit::Seconds;
+        let waits =
+            matches!(self.query, Query::First { .. } | Query::Spread { .. } | Query::Arrivals { .. } | Query::CatchUp { .. });
+        let is_amount = matches!(self.query, Query::Sizes(_));
+        let kind = match self.query.selections().next().map(|selection| selection.source) {
+            Some(EventSource::Messages) if is_amount => Kind::Traffic,
+            Some(EventSource::ForcedWrites) if is_amount => Kind::Cost,
+            Some(EventSource::Operations) if is_amount => Kind::Operations,
+            Some(EventSource::Operations) if is_time && !waits => Kind::OfAnswers,
+            _ => Kind::Other,
+        };
+        let is_lower_better = is_time || kind == Kind::Traffic || self.statistic == EventStatistic::Unfinished;
+        Meaning {
+            kind,
+            better: if is_lower_better { Direction::LowerIsBetter } else { Direction::Neutral },
+            horizon: Horizon::of_query(&self.query),
+            is_wait: waits && is_time,
+            is_in_every_run: kind == Kind::Traffic,
+            ..Meaning::PLAIN
         }
     }
 }

@@ -1,13 +1,12 @@
 //! Makes the value of a measure from the engine's answer, or gives the reason why the run has none.
 
 use super::{EventMeasure, EventStatistic};
-use crate::metrics::Unit;
+use crate::metrics::{Measurement, Range, RunFacts, Unit, Value};
 use crate::numbers::{count_with_noun, format_count};
-use crate::omissions::{Limit, Omission};
-use crate::reading::Reading;
 use quorate_engine::NodeId;
 use quorate_engine::event_queries::Query;
 use quorate_engine::events::EventValues;
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{SECOND, Time, seconds};
 use std::fmt;
@@ -88,27 +87,28 @@ impl EventMeasure {
         Ok(if self.unit == Unit::Seconds { value / SECOND as f64 } else { value })
     }
 
-    /// `Some` if the [`EventMeasure::value`] is missing because the run ended first.
-    pub fn reading(&self, answer: &EventValues, outcome: &Outcome) -> Option<Reading> {
-        // Of several waits, only the longest is known.
-        let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
-        let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(outcome.end().since(start)));
+    /// The [`EventMeasure::value`] with its notes. It is unfinished if the run ended first.
+    pub fn measure(&self, answer: &EventValues, outcome: &Outcome, facts: &RunFacts<'_>) -> Measurement {
+        let oldest = answer.first_unfinished.map(|start| seconds(outcome.end().since(start)));
+        // Of several waits, only the longest is known. It has its share in a mean, and a quantile may fall on it.
+        let waited = oldest.filter(|_| self.statistic == EventStatistic::Max || answer.unfinished_count == 1);
+        let divisor = if self.statistic == EventStatistic::Mean { answer.count().max(1) } else { 1 };
+        let low = oldest.unwrap_or(0.0) / divisor as f64;
         match self.value(answer, outcome.end(), outcome) {
-            Err(
-                Missing::NotSpread { .. } | Missing::NotArrived { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_),
-            ) => Some(Reading::Never(waited)),
-            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Reading::Never(None)),
-            _ => None,
-        }
-    }
-
-    pub fn omission(&self, answer: &EventValues, outcome: &Outcome) -> Option<Omission> {
-        match self.value(answer, outcome.end(), outcome) {
-            Err(Missing::UnseenUpdates) => Some(Omission::Limit(Limit::UnseenUpdates)),
-            Ok(_) if self.unit == Unit::Seconds && answer.unfinished_count > 0 => {
-                Some(Omission::UnfinishedWaits { count: answer.unfinished_count, total: answer.count(), oldest: None })
+            Ok(number) => {
+                let is_partial = self.unit == Unit::Seconds && answer.unfinished_count > 0;
+                Measurement::of(Some(number))
+                    .with(is_partial.then(|| Note::unfinished_waits(answer.unfinished_count, answer.count(), None)))
             }
-            _ => None,
+            Err(Missing::NotSpread { .. } | Missing::NotArrived { .. } | Missing::NotCaughtUp(_)) => {
+                Value::unfinished(waited, facts.open_work(low)).into()
+            }
+            Err(Missing::NoFollowingEvent(_)) => Value::unfinished(waited, facts.open_wait(low)).into(),
+            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => {
+                let has_end = self.query.selections().all(|selection| selection.period.end != Time::NEVER);
+                Value::unfinished(None, if has_end { Range::ENDLESS } else { facts.open_wait(outcome.end().seconds()) }).into()
+            }
+            Err(missing) => Measurement::default().with(NoteKind::UnseenUpdates.when(missing == Missing::UnseenUpdates)),
         }
     }
 }

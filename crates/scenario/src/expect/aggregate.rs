@@ -10,10 +10,10 @@
 use super::parse::parse_confidence;
 use super::{Aggregate, ExpressionError, Formula, LATENCY, MetricRef, Names, Place, Statistic, Term, WINDOW_LATENCY};
 use crate::arithmetic::{self, Cursor, Dimension, Node, Parsed, Token, function_names};
-use crate::metrics::Unit;
+use crate::metrics::general::on_request;
+use crate::metrics::{Kind, Metric, general_metrics};
 use crate::statistics::LatencyScope;
 use crate::suggest::did_you_mean;
-use quorate_harness::hosted::intern;
 
 impl Names<'_> {
     /// Parses the call at the cursor. Returns `None` for a function of arithmetic.
@@ -42,19 +42,22 @@ impl Names<'_> {
         }
         argument.require_value_of_run()?;
         let metric = argument.metric().map_or(argument.text.as_str(), |metric| &metric.name).to_string();
+        let scope = argument.metric().map_or(LatencyScope::Run, |metric| metric.meaning.scope);
         let is_latency = [LATENCY, WINDOW_LATENCY].contains(&&*metric);
         let is_over_operations = match cursor.take_if(",") {
-            Some(_) => parse_population(statistic, &metric, cursor)?,
+            Some(_) => parse_population(statistic, &metric, scope, cursor)?,
             None => is_latency,
         };
         let aggregate = match statistic {
-            Statistic::Quantile(quantile) if is_over_operations => Aggregate::Pooled(quantile, LatencyScope::of_metric(&metric)),
+            Statistic::Quantile(quantile) if is_over_operations => Aggregate::Pooled(quantile, scope),
             _ => Aggregate::Statistic(statistic),
         };
         if matches!(statistic, Statistic::Min | Statistic::Max) && is_over_operations {
-            let extreme = intern(&format!("{metric}_{statistic}"));
-            argument.node = Node::Leaf(Box::new(Term::Metric(MetricRef::metric(extreme, Unit::Seconds))));
-            argument.text = extreme.to_string();
+            let is_extreme =
+                |it: &&Metric| (it.meaning.kind, it.meaning.scope, it.meaning.statistic) == (Kind::Latency, scope, statistic);
+            let extreme = general_metrics().chain(on_request::PLAIN).find(is_extreme).expect("each scope has both extremes");
+            argument.node = Node::Leaf(Box::new(Term::Metric(MetricRef::of(extreme))));
+            argument.text = extreme.name.to_string();
         }
         let dimension = argument.dimension;
         Ok(Formula::of_leaf(Term::OverRuns(aggregate, argument), dimension))
@@ -109,14 +112,19 @@ fn unknown_statistic_error(token: &Token<'_>) -> ExpressionError {
 }
 
 /// Parses `over = runs` or `over = operations`, after the comma. Returns whether the statistic is over operations.
-fn parse_population(statistic: Statistic, metric: &str, cursor: &mut Cursor<'_, '_>) -> Result<bool, ExpressionError> {
+fn parse_population(
+    statistic: Statistic,
+    metric: &str,
+    scope: LatencyScope,
+    cursor: &mut Cursor<'_, '_>,
+) -> Result<bool, ExpressionError> {
     let over_token = cursor.expect("over")?;
     cursor.expect("=")?;
     let population = cursor.take();
     match (population.text, statistic) {
         ("runs", _) => Ok(false),
         ("operations", _) if ![LATENCY, WINDOW_LATENCY].contains(&metric) => {
-            let latency = if LatencyScope::of_metric(metric) == LatencyScope::Window { WINDOW_LATENCY } else { LATENCY };
+            let latency = if scope == LatencyScope::Window { WINDOW_LATENCY } else { LATENCY };
             Err(over_token.error(format!("{metric} is not measured per operation; write p99({latency})")))
         }
         ("operations", _) if statistic.is_rank() => Ok(true),

@@ -2,8 +2,9 @@
 //! expression that an expectation bounds.
 
 use super::format::format_metric;
-use super::{Claim, Comparison, Formula, Infinite, MetricRef, RunResults, Subject};
-use crate::metrics::{self, Direction, Unit};
+use super::judge::describe_value;
+use super::{Claim, Comparison, Formula, MetricRef, RunResults, Subject};
+use crate::metrics::{Meaning, Period, Value};
 use crate::statistics::Support;
 
 /// An entry of `[measures]`.
@@ -19,59 +20,68 @@ pub struct NamedMeasure {
 pub struct DerivedMetric {
     pub metric: MetricRef,
     pub formula: Formula,
-    pub infinite: Infinite,
+    /// Whether a comparison takes a missing time as infinite. In an expected expression, it counts against the bound instead.
+    pub is_named: bool,
 }
 
 /// What a verdict needs to know of a derived metric, without its formula.
 #[derive(PartialEq, Debug)]
 pub struct Derivation {
     pub(crate) is_condition: bool,
-    pub(crate) is_per_second: bool,
-    pub is_signed: bool,
     pub(crate) uses_duration: bool,
-    pub(crate) direction: Direction,
     pub(crate) inputs: Vec<MetricRef>,
 }
 
 impl NamedMeasure {
     /// `None` for a statistic, which has no value in one run.
     pub fn derived_metric(&self) -> Option<DerivedMetric> {
-        self.formula.over_runs().is_none().then(|| DerivedMetric::new(&self.name, &self.formula, Infinite::Times))
+        self.formula.over_runs().is_none().then(|| DerivedMetric::new(&self.name, &self.formula, true))
     }
 }
 
 impl DerivedMetric {
     /// The name is the text in parentheses, so that it resembles no other metric's.
     pub(crate) fn unnamed(formula: &Formula) -> DerivedMetric {
-        DerivedMetric::new(&format!("({})", formula.text), formula, Infinite::Nothing)
+        DerivedMetric::new(&format!("({})", formula.text), formula, false)
     }
 
-    fn new(name: &str, formula: &Formula, infinite: Infinite) -> DerivedMetric {
-        let derivation = Derivation {
-            is_condition: formula.is_condition,
-            is_per_second: formula.dimension.is_per_second(),
+    fn new(name: &str, formula: &Formula, is_named: bool) -> DerivedMetric {
+        let inputs = formula.inputs();
+        let meaning = Meaning {
+            better: formula.direction(),
+            per: formula.dimension.is_per_second().then_some(Period::Second),
             is_signed: formula.is_signed(),
-            uses_duration: formula.uses_duration(),
-            direction: formula.direction(),
-            inputs: formula.inputs(),
+            is_wait: inputs.iter().any(|input| input.meaning.is_wait),
+            ..Meaning::PLAIN
         };
-        DerivedMetric { metric: MetricRef::derived(name, formula.unit(), derivation), formula: formula.clone(), infinite }
+        let derivation = Derivation { is_condition: formula.is_condition, uses_duration: formula.uses_duration(), inputs };
+        DerivedMetric {
+            metric: MetricRef::derived(name, formula.unit(), meaning, derivation),
+            formula: formula.clone(),
+            is_named,
+        }
+    }
+
+    pub fn value_in(&self, run: &impl RunResults) -> Option<Value> {
+        self.formula.read(self.is_named, &|metric| run.value(metric))
     }
 }
 
 impl MetricRef {
     /// The text that follows a value, because [`Unit`] has no rates.
-    pub(crate) fn period_suffix(&self) -> &'static str {
+    pub fn period_suffix(&self) -> &'static str {
         if self.is_per_second() { "/s" } else { "" }
     }
 
     /// Lists the values of the inputs in a run.
     pub(super) fn describe_inputs(&self, run: &impl RunResults) -> String {
-        let describe = |input: &MetricRef| match (input.check(), run.metric(&input.name)) {
-            (Some(check), None) => format!("{check} is undecided"),
-            (Some(check), Some(value)) => format!("{check} {}", if value > 0.0 { "holds" } else { "is violated" }),
+        let describe = |input: &MetricRef| match (input.check(), run.value(input)) {
+            (Some(check), value) => match value.and_then(Value::number) {
+                Some(holds) => format!("{check} {}", if holds > 0.0 { "holds" } else { "is violated" }),
+                None => format!("{check} is undecided"),
+            },
             (None, None) => format!("{} has no value", input.name),
-            (None, Some(value)) => format!("{} is {}", input.name, format_metric(value, input)),
+            (None, Some(value)) => format!("{} is {}", input.name, describe_value(value, &|number| format_metric(number, input))),
         };
         self.inputs().iter().map(describe).collect::<Vec<_>>().join(", ")
     }
@@ -91,14 +101,12 @@ impl MetricRef {
     }
 
     pub fn support(&self) -> Support {
-        match self.derivation() {
-            Some(Derivation { is_signed: true, .. }) if self.unit != Unit::Ratio => Support::Real,
-            _ => metrics::support(&self.name, self.unit),
-        }
+        Support::of(self.unit, self.meaning.is_signed)
     }
 
+    /// Whether this is a rate by its formula. A metric that counts per second is a plain number too.
     pub fn is_per_second(&self) -> bool {
-        self.derivation().is_some_and(|derivation| derivation.is_per_second)
+        self.is_derived() && self.meaning.is_per_second()
     }
 }
 
@@ -107,9 +115,10 @@ impl Claim {
     pub fn period_suffix(&self) -> &'static str {
         match self {
             _ if self.event_rate().is_some() => "/h",
-            Claim::Compare(Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) => {
-                let is_rate = !metric.is_derived() && crate::metrics::is_per_second(&metric.name);
-                if is_rate { "/s" } else { metric.period_suffix() }
+            Claim::Compare(Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. })
+                if metric.meaning.is_per_second() =>
+            {
+                "/s"
             }
             _ => "",
         }

@@ -1,28 +1,8 @@
-//! Which direction of a metric or a formula is better, and whether it waits for something.
+//! Which direction of a formula is better.
 
-use super::{Formula, MetricRef, MetricSource, Term};
+use super::{Formula, Term};
 use crate::arithmetic::{Binary, Comparator, Node, Unary};
-use crate::metrics::{self, Direction, Unit};
-
-impl MetricRef {
-    /// Whether a run has no value if a wait outlasts it.
-    pub fn is_wait(&self) -> bool {
-        match &self.of {
-            MetricSource::Derived(derivation) => derivation.inputs.iter().any(MetricRef::is_wait),
-            MetricSource::Events(call) if call.waits && self.unit == Unit::Seconds => true,
-            _ => metrics::is_censored(&self.name) || metrics::headlines::is_wait(&self.name),
-        }
-    }
-
-    pub fn direction(&self) -> Direction {
-        match &self.of {
-            MetricSource::Derived(derivation) => derivation.direction,
-            MetricSource::Check(_) => Direction::HigherIsBetter,
-            MetricSource::Events(call) if call.counts_unfinished || self.unit == Unit::Seconds => Direction::LowerIsBetter,
-            _ => metrics::direction(&self.name),
-        }
-    }
-}
+use crate::metrics::Direction;
 
 impl Formula {
     /// The direction in which the formula moves if all its metrics improve, where its form shows that.
@@ -36,7 +16,7 @@ impl Formula {
             Node::Constant(..) | Node::Unary(Unary::Abs, _) => return Direction::Neutral,
             Node::Leaf(term) => {
                 return match &**term {
-                    Term::Metric(metric) => metric.direction(),
+                    Term::Metric(metric) => metric.meaning.better,
                     Term::OverRuns(_, formula) => formula.direction(),
                 };
             }

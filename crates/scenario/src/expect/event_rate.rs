@@ -5,15 +5,13 @@
 
 use super::format::{format_number, format_value, percent};
 use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
-use super::{Claim, Comparison, MetricRef, MetricSource};
-use crate::metrics::{Unit, nature_of};
+use super::{Claim, Comparison, MetricRef, MetricSource, SIMULATED_TIME};
+use crate::metrics::{self, Meaning, Period, Unit};
 use crate::numbers::count_with_noun;
 use crate::statistics::{Interval, poisson_interval};
 use quorate_harness::metric_info::Nature;
 use quorate_harness::registry::Protocol;
 
-/// The name of the length of a run, in seconds.
-pub const SIMULATED_TIME: &str = "time.simulated";
 const PER_HOUR: &str = "/h";
 const SECONDS_PER_HOUR: f64 = 3_600.0;
 
@@ -21,26 +19,28 @@ impl MetricRef {
     /// This count divided by the hours of the run. `None` unless it counts events.
     pub(super) fn per_hour(&self, protocol: Option<&Protocol>) -> Option<MetricRef> {
         let is_mean = match &self.of {
-            MetricSource::Metric(name) => protocol.and_then(|protocol| nature_of(protocol, name)) == Some(Nature::Number),
+            MetricSource::Metric(name) => {
+                protocol.and_then(|protocol| metrics::find(protocol, name)).is_some_and(|metric| metric.nature == Nature::Number)
+            }
             MetricSource::Messages(filter) => filter.per_op,
             MetricSource::Check(_) | MetricSource::Events(_) | MetricSource::Derived(_) => false,
         };
-        (self.unit == Unit::Count && !is_mean)
-            .then(|| MetricRef { name: format!("{}{PER_HOUR}", self.name).into(), ..self.clone() })
+        let meaning = Meaning { per: Some(Period::Hour), ..self.meaning };
+        (self.unit == Unit::Count && !is_mean).then(|| MetricRef {
+            name: format!("{}{PER_HOUR}", self.name).into(),
+            meaning,
+            ..self.clone()
+        })
     }
 
     /// Whether this is a count divided by the hours of the run.
     pub fn is_event_rate(&self) -> bool {
-        self.name.ends_with(PER_HOUR)
+        self.meaning.per == Some(Period::Hour)
     }
 
-    /// The value in a run of this length. `count` returns the value of the metric's source.
-    pub fn derive(&self, length_s: f64, count: impl FnOnce() -> Option<f64>) -> Option<f64> {
-        match &*self.name {
-            SIMULATED_TIME => Some(length_s),
-            _ if self.is_event_rate() => count().filter(|_| length_s > 0.0).map(|count| count * SECONDS_PER_HOUR / length_s),
-            _ => count(),
-        }
+    /// The rate of so many events in a run of this length.
+    pub fn events_per_hour(count: f64, length_s: f64) -> Option<f64> {
+        (length_s > 0.0).then(|| count * SECONDS_PER_HOUR / length_s)
     }
 
     /// Whether judging this metric needs the value of that name.
@@ -118,7 +118,7 @@ pub(super) fn format_rate(per_hour: f64) -> String {
 
 impl Comparison {
     /// Compares the rate of the events in one or more runs with the bound.
-    pub(super) fn judge_events(&self, counts: &EventCounts) -> ExpectationVerdict {
+    pub fn judge_events(&self, counts: &EventCounts) -> ExpectationVerdict {
         if counts.runs_without_value > 0 {
             let observed = format!("{} without a count, which is a failure", count_with_noun(counts.runs_without_value, "run"));
             let value = Some(self.worst_value());
@@ -127,7 +127,7 @@ impl Comparison {
         let level = self.level();
         let (rate, interval) = counts.estimate(level);
         let standing = match self.confidence {
-            Some(_) => self.judge_interval(interval),
+            Some(_) => self.judge(interval.into()),
             None => VerdictStatus::from_bool(self.accepts(rate)),
         };
         let observed = format!(

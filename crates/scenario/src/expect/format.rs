@@ -6,7 +6,7 @@ use crate::statistics::Interval;
 use quorate_engine::time::format_duration;
 
 /// Formats a confidence interval as a clause to append to a sentence. Returns an empty string for `None`.
-pub(super) fn describe_interval(interval: Option<Interval>, level: f64, format: impl Fn(f64) -> String) -> String {
+pub fn describe_interval(interval: Option<Interval>, level: f64, format: impl Fn(f64) -> String) -> String {
     let Some(Interval { low, high }) = interval else { return String::new() };
     format!(", {} % interval {} to {}", percent(level), format(low), format(high))
 }
@@ -17,7 +17,7 @@ pub(super) fn percent(level: f64) -> f64 {
 }
 
 /// Formats a value with its unit. Keeps more digits than the rest of a report, because readers compare the value with a bound.
-pub(super) fn format_value(value: f64, unit: Unit) -> String {
+pub fn format_value(value: f64, unit: Unit) -> String {
     if value.is_infinite() {
         return if value > 0.0 { "infinity" } else { "-infinity" }.to_string();
     }
@@ -30,7 +30,7 @@ pub(super) fn format_value(value: f64, unit: Unit) -> String {
 }
 
 /// Formats a number with at most six decimal places and no trailing zeros.
-pub(super) fn format_number(value: f64) -> String {
+pub fn format_number(value: f64) -> String {
     let text = format!("{value:.6}");
     text.trim_end_matches('0').trim_end_matches('.').to_string()
 }
@@ -44,6 +44,6 @@ pub(super) fn format_exactly(value: f64, metric: &MetricRef) -> String {
     }
 }
 
-pub(super) fn format_metric(value: f64, metric: &MetricRef) -> String {
+pub fn format_metric(value: f64, metric: &MetricRef) -> String {
     format_value(value, metric.unit) + metric.period_suffix()
 }

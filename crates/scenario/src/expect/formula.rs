@@ -1,9 +1,8 @@
 //! A *formula* is the tree of a measure or of an expectation. Its leaves are metrics of one run, or statistics over many.
 
-use super::{DURATION, ExpressionError, LATENCY, MetricRef, Statistic, WINDOW_LATENCY, dimension_of, dimension_per_second};
+use super::{DURATION, ExpressionError, MetricRef, Statistic, dimension_of, dimension_per_second};
 use crate::arithmetic::{Binary, Dimension, Expression, Node};
-use crate::metrics::{self, Unit};
-use crate::reading::Reading;
+use crate::metrics::{Range, Unit, Value};
 use crate::statistics::{LatencyScope, Quantile, Support};
 
 pub type Formula = Expression<Term>;
@@ -29,15 +28,6 @@ pub enum Aggregate {
     Combined,
 }
 
-/// Which metrics without a value count as infinite in a comparison, in the fields of CSV and JSON.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Infinite {
-    Nothing,
-    Times,
-    /// Also counts until an event, such as `convergence.rounds`.
-    TimesAndCounts,
-}
-
 /// A formula over more shares than this is not tested for being a share itself.
 const SHARES_MAX: usize = 6;
 
@@ -45,12 +35,12 @@ impl Formula {
     pub fn of_metric(metric: &MetricRef) -> Formula {
         let dimension = if metric.is_per_second() { dimension_per_second(metric.unit) } else { dimension_of(metric.unit) };
         let leaf = Formula::of_leaf(Term::Metric(metric.clone()), dimension);
-        Formula { is_condition: metric.check().is_some() || metric.is_condition(), text: metric.name.to_string(), ..leaf }
+        Formula { is_condition: metric.is_truth(), text: metric.name.to_string(), ..leaf }
     }
 
     /// The mean latency of a run.
     pub fn of_latency(scope: LatencyScope) -> Formula {
-        Formula::of_metric(&MetricRef::metric(if scope == LatencyScope::Run { LATENCY } else { WINDOW_LATENCY }, Unit::Seconds))
+        Formula::of_metric(&MetricRef::of_latency(scope))
     }
 
     pub fn metric(&self) -> Option<&MetricRef> {
@@ -92,41 +82,43 @@ impl Formula {
         Err(error.with_help("an expectation compares one statistic with a bound that uses no metric"))
     }
 
-    /// The value in one run, whose metrics `reading_of` looks up.
-    pub fn read(&self, reading_of: &dyn Fn(&MetricRef) -> Reading) -> Reading {
+    /// The value in one run, whose metrics `value_of` looks up. If `counts_missing_times`, a comparison takes a missing time as infinite.
+    pub fn read(&self, counts_missing_times: bool, value_of: &dyn Fn(&MetricRef) -> Option<Value>) -> Option<Value> {
         if let Some(metric) = self.metric() {
-            return reading_of(metric);
+            return value_of(metric);
         }
-        let is_condition = |metric: &MetricRef| metric.check().is_some() || metric.is_condition();
-        let operand = |term: &Term| match term {
-            Term::Metric(metric) if is_condition(metric) => reading_of(metric).number(),
-            Term::Metric(metric) => reading_of(metric).compared(),
-            Term::OverRuns(..) => None,
+        let metrics = self.leaves().filter_map(|term| if let Term::Metric(metric) = term { Some(metric) } else { None });
+        let operands = Vec::from_iter(metrics.map(|metric| (metric, value_of(metric))));
+        let missing = |metric: &MetricRef| (counts_missing_times && metric.unit == Unit::Seconds).then_some(f64::INFINITY);
+        // An evaluation asks for each leaf once, from left to right.
+        let evaluate = |operand: &dyn Fn(&MetricRef, Value) -> Option<f64>, counts_infinity: bool| {
+            let mut numbers =
+                operands.iter().map(|(metric, value)| value.map_or_else(|| missing(metric), |value| operand(metric, value)));
+            let mut next = |_: &Term| numbers.next().flatten();
+            if counts_infinity { self.evaluate_with_infinity(&mut next) } else { self.evaluate(&mut next) }
         };
-        if let Some(number) = self.evaluate(&mut |term| operand(term)) {
-            return Reading::Number(number);
+        let listed = |metric: &MetricRef, value: Value| if metric.is_truth() { value.number() } else { value.listed };
+        let number = evaluate(&listed, false);
+        let values = || operands.iter().filter_map(|(_, value)| *value);
+        if values().all(Value::is_exact) {
+            return number.map(Value::point);
         }
-        let is_never = |term: &Term, must_be_condition: bool| matches!(term, Term::Metric(metric) if is_condition(metric) == must_be_condition && reading_of(metric).is_never());
-        if self.is_condition {
-            return if self.leaves().any(|term| is_never(term, true)) { Reading::Never(None) } else { Reading::Undefined };
-        }
-        let limit = self.evaluate_with_infinity(&mut |term| operand(term));
-        if !self.leaves().any(|term| is_never(term, false)) {
-            return if limit == Some(f64::INFINITY) { Reading::NoTime } else { Reading::Undefined };
-        }
-        match limit {
-            // The formula grows with the unfinished value, so it exceeds what it would be if the wait had ended with the run.
-            Some(f64::INFINITY) => Reading::Never(self.evaluate(&mut |term| match term {
-                Term::Metric(metric) => match reading_of(metric) {
-                    Reading::Never(exceeded) => exceeded,
-                    reading => reading.number(),
-                },
-                Term::OverRuns(..) => None,
-            })),
-            // Such as `min(x, 5s)` or `1s / x`.
-            Some(limit) if limit.is_finite() => Reading::Number(limit),
-            _ => Reading::Undefined,
-        }
+        let mut ranges =
+            operands.iter().map(|(metric, value)| value.map(|value| value.range).or(missing(metric).map(Range::point)));
+        let range = self.evaluate_range(&mut |_| ranges.next().flatten());
+        let unanswered = values().map(|value| value.unanswered).max_by_key(|unanswered| unanswered.count).unwrap_or_default();
+        let listed = match number {
+            None if !values().any(Value::is_unfinished) => return None,
+            None if self.is_condition => range.map(|_| f64::INFINITY),
+            // Such as `min(x, 5s)`, or `2 * x`, which is unfinished too.
+            None => evaluate(&listed, true).filter(|limit| *limit > f64::NEG_INFINITY),
+            number => number,
+        };
+        // The formula grows with the unfinished value, so it exceeds what it would be if the wait had ended with the run.
+        let is_wait = listed == Some(f64::INFINITY) && !self.is_condition;
+        let exceeds = is_wait.then(|| evaluate(&|_, value| value.number().or(value.exceeds), false)).flatten();
+        let range = range.or(listed.map(|_| Range::UNBOUNDED))?;
+        Some(Value { listed, exceeds, range, unanswered })
     }
 
     /// Whether the formula takes the scenario's `duration` for the length of a run. Comparing a time with it does not.
@@ -143,20 +135,9 @@ impl Formula {
         })
     }
 
-    /// The value in one run for the fields of CSV and JSON, whose metrics `metric_of` looks up.
-    pub fn value(&self, infinite: Infinite, metric_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
-        let is_infinite = |metric: &MetricRef| match infinite {
-            Infinite::Nothing => false,
-            Infinite::Times => metric.unit == Unit::Seconds,
-            Infinite::TimesAndCounts => metric.unit == Unit::Seconds || metrics::is_censored(&metric.name),
-        };
-        if let Some(metric) = self.metric() {
-            return metric_of(&metric.name);
-        }
-        self.evaluate(&mut |term| match term {
-            Term::Metric(metric) => metric_of(&metric.name).or_else(|| is_infinite(metric).then_some(f64::INFINITY)),
-            Term::OverRuns(..) => None,
-        })
+    /// The value if each metric is this number.
+    pub fn number_from(&self, number_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
+        self.read(false, &|metric| number_of(&metric.name).map(Value::point))?.number()
     }
 
     pub fn unit(&self) -> Unit {
@@ -176,7 +157,7 @@ impl Formula {
         let inputs = self.inputs();
         let is_share_at = |corner: u32| {
             let digit = |index: usize| f64::from(corner / 3_u32.pow(index as u32) % 3) / 2.0;
-            let value = self.value(Infinite::Nothing, &|name| inputs.iter().position(|input| *input.name == *name).map(digit));
+            let value = self.number_from(&|name| inputs.iter().position(|input| *input.name == *name).map(digit));
             value.is_some_and(|value| (0.0..=1.0).contains(&value))
         };
         self.dimension == Dimension::Plain

@@ -9,15 +9,16 @@
 //!
 //! [`crate::events`] parses the other calls.
 
+use super::alerts::alert_unit;
 use super::checks::is_assertion;
-use super::{ExpressionError, MessageFilter, MetricRef, SIMULATED_TIME, Scope, program};
+use super::{ExpressionError, MessageFilter, MetricRef, Scope, program};
 use crate::arithmetic::{Cursor, Token};
 use crate::events::{self, EventScope, MESSAGE_ROLES};
-use crate::metrics::{self, Unit};
+use crate::metrics::general::on_request;
+use crate::metrics::{self, Meaning, Metric};
 use crate::suggest::did_you_mean;
 use quorate_engine::message::MessagePurpose;
 use quorate_harness::hosted;
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::options::{metric_of_table, table_keys};
 
 pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
@@ -31,15 +32,13 @@ pub(super) fn find_check(name: &str, scope: &Scope<'_>) -> Option<&'static str> 
     check_names(scope).find(|check| *check == name).or_else(assertion)
 }
 
-pub(super) fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {
+pub(super) fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static Metric> {
     metrics::for_protocol(scope.protocol).find(|metric| metric.name == name)
 }
 
 /// The metrics with a plain name that runs measure only on request.
-pub(super) fn metrics_on_request() -> impl Iterator<Item = (&'static str, Unit)> {
-    metrics::SAMPLED
-        .into_iter()
-        .chain(metrics::EXTREME_LATENCIES.into_iter().chain([SIMULATED_TIME]).map(|name| (name, Unit::Seconds)))
+pub(super) fn metrics_on_request() -> impl Iterator<Item = &'static Metric> {
+    on_request::SAMPLED.iter().chain(on_request::PLAIN)
 }
 
 /// Availability metrics, which accept a filter: `availability.recovery(writes)` is another spelling of `writes.recovery`.
@@ -70,12 +69,11 @@ pub(crate) fn parse_metric(
     let event_scope =
         EventScope { protocol: scope.protocol, constants: scope, nodes: scope.nodes, groups: None, link_classes: None };
     if let Some(measure) = events::parse_call(token, cursor, &event_scope) {
-        return measure.map(|measure| MetricRef::of_events(measure.call(), measure.unit));
+        return measure.map(|measure| MetricRef::of_events(measure.call(), measure.unit, measure.meaning()));
     }
-    let to_metric_ref = |metric: &MetricInfo| MetricRef::metric(metric.name, Unit::of_metric(metric));
     if FILTERABLE.contains(&token.text) && cursor.take_if("(").is_some() {
         if ![MESSAGES, BYTES].contains(&token.text) {
-            return parse_filtered_availability(token.text, cursor, scope).map(to_metric_ref);
+            return parse_filtered_availability(token.text, cursor, scope).map(MetricRef::of);
         }
         let filter = MessageFilter { bytes: token.text == BYTES, ..parse_message_filter(cursor, scope)? };
         // Unfiltered counts are metrics in the registry.
@@ -85,29 +83,28 @@ pub(crate) fn parse_metric(
             _ => None,
         };
         let registered = suffix.and_then(|suffix| find_metric(&format!("{}.{suffix}", token.text), scope));
-        return Ok(registered.map_or_else(|| MetricRef::messages(filter), to_metric_ref));
+        return Ok(registered.map_or_else(|| MetricRef::messages(filter), MetricRef::of));
     }
     if let (Some(metric), Some((key, _))) = (find_metric(token.text, scope), token.text.split_once('.'))
         && table_keys(scope.protocol.options).contains(&key)
         && cursor.take_if("(").is_some()
     {
         let table = parse_table_name(key, cursor, scope)?;
-        return Ok(MetricRef::metric(metric_of_table(metric.name, table), Unit::of_metric(metric)));
+        return Ok(MetricRef::named(metric_of_table(metric.name, table), metric));
     }
     if scope.protocol.has_open_names
         && let Some(metric) = program::parse_metric(token, cursor)
     {
         return metric;
     }
-    if let Some(unit) = metrics::alert_unit(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
-        let metric = unit.map(|unit| MetricRef::metric(hosted::intern(token.text), unit));
+    if let Some(unit) = alert_unit(token.text).filter(|_| find_metric(token.text, scope).is_none()) {
+        let metric = unit.map(|unit| MetricRef::new(hosted::intern(token.text), unit, Meaning::PLAIN));
         return metric.map_err(|message| token.error(message));
     }
-    let on_request =
-        || metrics_on_request().find(|(name, _)| *name == token.text).map(|(name, unit)| MetricRef::metric(name, unit));
-    find_metric(token.text, scope).map(to_metric_ref).or_else(on_request).ok_or_else(|| {
+    let on_request = || metrics_on_request().find(|metric| metric.name == token.text);
+    find_metric(token.text, scope).or_else(on_request).map(MetricRef::of).ok_or_else(|| {
         let names: Vec<&str> = metrics::for_protocol(scope.protocol).map(|metric| metric.name).collect();
-        unknown_metric_error(token, &names, metrics_on_request().map(|(name, _)| name))
+        unknown_metric_error(token, &names, metrics_on_request().map(|metric| metric.name))
     })
 }
 
@@ -151,7 +148,7 @@ fn parse_filtered_availability(
     metric_name: &str,
     cursor: &mut Cursor<'_, '_>,
     scope: &Scope<'_>,
-) -> Result<&'static MetricInfo, ExpressionError> {
+) -> Result<&'static Metric, ExpressionError> {
     let mut filter = cursor.take();
     let (allowed, problem) = if metric_name != AVAILABILITY {
         (ACCESSES.to_vec(), "not a kind of operation; write reads or writes")

@@ -1,9 +1,8 @@
 //! Defines how an expectation refers to a value of a run.
 
-use super::Derivation;
+use super::{Derivation, LATENCY, WINDOW_LATENCY};
 use crate::events::EventCall;
-use crate::metrics::Unit;
-use crate::reading::Reading;
+use crate::metrics::{self, Direction, Kind, LatencyScope, Meaning, Metric, Unit};
 use quorate_engine::message::{MessageKind, MessagePurpose};
 use quorate_engine::retries::{Retries, role_of};
 use std::sync::Arc;
@@ -14,6 +13,7 @@ pub struct MetricRef {
     /// The metric's name. A filtered message count uses its canonical spelling, such as `messages(kind = append, per_op)`.
     pub name: Arc<str>,
     pub unit: Unit,
+    pub meaning: Meaning,
     /// Where the value comes from.
     pub of: MetricSource,
 }
@@ -60,21 +60,31 @@ impl MessageFilter {
 }
 
 impl MetricRef {
-    pub fn metric(name: &'static str, unit: Unit) -> MetricRef {
-        MetricRef { name: Arc::from(name), unit, of: MetricSource::Metric(name) }
+    pub fn new(name: &'static str, unit: Unit, meaning: Meaning) -> MetricRef {
+        MetricRef { name: Arc::from(name), unit, meaning, of: MetricSource::Metric(name) }
     }
 
-    /// Whether this is a filtered message count or the metric of a named table, which runs keep only on request.
-    pub(crate) fn is_filtered(&self) -> bool {
-        matches!(self.of, MetricSource::Messages(_)) || self.name.ends_with(')')
+    pub fn of(metric: &Metric) -> MetricRef {
+        MetricRef::named(metric.name, metric)
+    }
+
+    /// The name may have a part, as `service.wait(db)` has.
+    pub fn named(name: &'static str, metric: &Metric) -> MetricRef {
+        MetricRef::new(name, Unit::of_metric(metric), metric.meaning)
+    }
+
+    /// The mean latency of a run.
+    pub fn of_latency(scope: LatencyScope) -> MetricRef {
+        let name = if scope == LatencyScope::Run { LATENCY } else { WINDOW_LATENCY };
+        MetricRef::of(metrics::general_metrics().find(|metric| metric.name == name).expect("all protocols have the latencies"))
     }
 
     /// Whether this measures only a period of the run.
     pub(crate) fn has_period(&self) -> bool {
-        self.name.contains("during = ")
+        self.event_call().is_some_and(|call| call.has_period)
     }
 
-    /// Creates a reference to a filtered message count. Unfiltered counts are registered metrics; use [`MetricRef::metric`] for
+    /// Creates a reference to a filtered message count. Unfiltered counts are registered metrics; use [`MetricRef::of`] for
     /// them.
     pub fn messages(filter: MessageFilter) -> MetricRef {
         let mut filters = Vec::new();
@@ -82,29 +92,36 @@ impl MetricRef {
         filters.extend(filter.role.map(|role| format!("role = {}", role.name())));
         filters.extend(filter.per_op.then(|| "per_op".to_string()));
         let (base, unit) = if filter.bytes { ("bytes", Unit::Bytes) } else { ("messages", Unit::Count) };
-        MetricRef { name: Arc::from(format!("{base}({})", filters.join(", "))), unit, of: MetricSource::Messages(filter) }
-    }
-
-    /// The reading of a run that has no value of this metric, and does not say why.
-    pub fn reading_if_missing(&self) -> Reading {
-        if self.unit == Unit::Seconds && !self.is_derived() { Reading::NoTime } else { Reading::Undefined }
+        let meaning = Meaning { is_in_every_run: !filter.per_op, ..Meaning::of(Kind::Traffic) };
+        MetricRef {
+            name: Arc::from(format!("{base}({})", filters.join(", "))),
+            unit,
+            meaning,
+            of: MetricSource::Messages(filter),
+        }
     }
 
     pub fn of_check(name: &'static str) -> MetricRef {
-        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Check(name) }
+        let meaning = Meaning::PLAIN.better(Direction::HigherIsBetter);
+        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, meaning, of: MetricSource::Check(name) }
     }
 
-    pub(crate) fn of_events(call: EventCall, unit: Unit) -> MetricRef {
-        MetricRef { name: call.text.into(), unit, of: MetricSource::Events(call) }
+    pub(crate) fn of_events(call: EventCall, unit: Unit, meaning: Meaning) -> MetricRef {
+        MetricRef { name: call.text.into(), unit, meaning, of: MetricSource::Events(call) }
     }
 
-    pub(crate) fn derived(name: &str, unit: Unit, derivation: Derivation) -> MetricRef {
-        MetricRef { name: name.into(), unit, of: MetricSource::Derived(Arc::new(derivation)) }
+    pub(crate) fn derived(name: &str, unit: Unit, meaning: Meaning, derivation: Derivation) -> MetricRef {
+        MetricRef { name: name.into(), unit, meaning, of: MetricSource::Derived(Arc::new(derivation)) }
     }
 
     /// The inverse of [`MetricRef::of_check`].
     pub fn check(&self) -> Option<&'static str> {
         if let MetricSource::Check(name) = self.of { Some(name) } else { None }
+    }
+
+    /// Whether the value is 1 or 0, for a check or a condition that holds or does not.
+    pub fn is_truth(&self) -> bool {
+        self.check().is_some() || self.is_condition()
     }
 
     pub fn derivation(&self) -> Option<&Derivation> {
@@ -115,7 +132,7 @@ impl MetricRef {
         self.derivation().is_some()
     }
 
-    pub(crate) fn event_call(&self) -> Option<EventCall> {
+    pub fn event_call(&self) -> Option<EventCall> {
         if let MetricSource::Events(call) = self.of { Some(call) } else { None }
     }
 

@@ -1,22 +1,20 @@
 //! Parses and judges expectations, such as `p99(convergence.time) <= 30s`, `messages.total <= nodes * 400`, or the name of a
 //! check. `names` resolves names against the protocol's metrics, checks and options, so an expectation that could never be judged
-//! is reported as a scenario error. `judge` evaluates expectations on measured runs, and `sequential_test` decides when more runs
+//! is reported as a scenario error. `judge` evaluates an expectation on one run, and `sequential_test` decides when more runs
 //! are unnecessary.
 
 mod aggregate;
+pub mod alerts;
 mod bound;
-mod censoring;
 pub mod checks;
 pub mod declared_names;
 pub(crate) mod derived;
 pub(crate) mod direction;
-mod estimate;
-mod estimator;
 pub(crate) mod event_rate;
 mod extremes;
-mod format;
+pub mod format;
 mod formula;
-pub(crate) mod judge;
+pub mod judge;
 mod leaf;
 pub(crate) mod metric_ref;
 mod names;
@@ -28,22 +26,18 @@ pub mod relative;
 mod sample_size;
 pub(crate) mod sequential_test;
 pub(crate) mod stored;
-pub(crate) mod tally;
-#[cfg(test)]
-mod tests;
 pub(crate) mod verdict;
 
 pub use crate::arithmetic::ExpressionError;
 pub use crate::arithmetic::comparator::Comparator;
+pub use crate::metrics::Statistic;
+pub use crate::metrics::general::on_request::SIMULATED_TIME;
 pub use bound::{DURATION, dimension_of, dimension_per_second, in_unit, unit_of};
-pub use censoring::Censoring;
 pub use derived::NamedMeasure;
 pub use derived::{Derivation, DerivedMetric};
-pub use estimator::{Estimator, Rigour};
+pub use event_rate::EventCounts;
 use event_rate::format_rate;
-pub use event_rate::{EventCounts, SIMULATED_TIME};
-pub use formula::{Aggregate, Formula, Infinite, Term, mentions_duration};
-pub use judge::describe_unjudged;
+pub use formula::{Aggregate, Formula, Term, mentions_duration};
 pub(crate) use leaf::parse_message_filter;
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
 pub use names::{Names, Place};
@@ -54,7 +48,6 @@ pub(crate) use relative::ComparisonText;
 pub use relative::{BASE, DEFAULT_LEVEL, RelativeBound, Rule};
 pub use sample_size::DEFAULT_SEEDS_MAX;
 pub use sequential_test::SequentialTest;
-pub use tally::ExpectationTally;
 pub use verdict::IN_THE_FIRST;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
@@ -64,7 +57,6 @@ use crate::statistics::{LatencyScope, Quantile};
 use quorate_engine::time::Nanos;
 use quorate_harness::options::Values;
 use quorate_harness::registry::Protocol;
-use std::fmt;
 
 /// An entry of the scenario's `[expect]` table.
 #[derive(Clone, PartialEq, Debug)]
@@ -106,17 +98,6 @@ pub enum Subject {
     Rate(Box<Claim>),
     /// A quantile of the latencies of the operations in a scope, pooled over the runs.
     Operations(Quantile, LatencyScope),
-}
-
-/// Combines the values of several runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Statistic {
-    Mean,
-    Min,
-    Max,
-    StandardDeviation,
-    /// A quantile, by nearest rank.
-    Quantile(Quantile),
 }
 
 /// The names that an expectation may use.
@@ -254,34 +235,3 @@ pub const LATENCY: &str = "op.latency";
 pub(crate) const WINDOW_LATENCY: &str = "window.latency";
 /// Stored sweeps and messages call a pooled quantile of the window by this name.
 const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
-
-impl Statistic {
-    /// Parses a name such as `mean`, `median` or `p99`.
-    pub fn from_name(name: &str) -> Option<Statistic> {
-        Some(match name {
-            "mean" => Statistic::Mean,
-            "min" => Statistic::Min,
-            "max" => Statistic::Max,
-            "median" => Statistic::Quantile(Quantile::P50),
-            "stddev" => Statistic::StandardDeviation,
-            _ => Statistic::Quantile(Quantile::of_percent_digits(name.strip_prefix('p')?)?),
-        })
-    }
-
-    /// Whether only the order of the values matters, so that some may be infinite.
-    pub fn is_rank(self) -> bool {
-        matches!(self, Statistic::Min | Statistic::Max | Statistic::Quantile(_))
-    }
-}
-
-impl fmt::Display for Statistic {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Statistic::Mean => f.write_str("mean"),
-            Statistic::Min => f.write_str("min"),
-            Statistic::Max => f.write_str("max"),
-            Statistic::StandardDeviation => f.write_str("stddev"),
-            Statistic::Quantile(quantile) => quantile.fmt(f),
-        }
-    }
-}

@@ -115,7 +115,7 @@ impl<'a> Names<'a> {
     }
 
     fn term(&self, metric: MetricRef) -> Formula {
-        let is_rate = self.are_throughputs_rates && metrics::is_per_second(&metric.name);
+        let is_rate = self.are_throughputs_rates && metric.meaning.is_per_second();
         let dimension = if is_rate { dimension_per_second(metric.unit) } else { dimension_of(metric.unit) };
         Formula { is_condition: metric.check().is_some(), ..Formula::of_leaf(Term::Metric(metric), dimension) }
     }
@@ -242,7 +242,7 @@ impl NameResolver for Names<'_> {
     fn is_known(&self, name: &str) -> bool {
         self.is_constant(name)
             || self.metric_names().any(|known| known == name)
-            || metrics_on_request().any(|(known, _)| known == name)
+            || metrics_on_request().any(|metric| metric.name == name)
             || self.keys.iter().any(|(key, _)| *key.name == *name)
             || self.scope.is_some_and(|scope| find_check(name, &scope).is_some())
     }

@@ -2,7 +2,8 @@
 
 use super::{ExpressionError, MetricRef};
 use crate::arithmetic::{Cursor, Token};
-use crate::metrics::{self, PROGRAM, Unit};
+use crate::metrics::Metric;
+use crate::metrics::general::on_request::PROGRAM;
 use quorate_harness::hosted::intern;
 use quorate_harness::options::metric_of_table;
 
@@ -49,24 +50,31 @@ pub(super) fn assertion_length(text: &str, start: usize) -> Option<usize> {
 pub(super) fn parse_metric(token: &Token<'_>, cursor: &mut Cursor<'_, '_>) -> Option<Result<MetricRef, ExpressionError>> {
     let rest = token.text.strip_prefix(PREFIX)?;
     // `imply_statistics` has completed this name.
-    if metrics::program_part(token.text).is_some() {
-        return Some(Ok(MetricRef::metric(intern(token.text), Unit::Count)));
+    if let Some((metric, _)) = split_metric(token.text) {
+        return Some(Ok(MetricRef::named(intern(token.text), metric)));
     }
     let has_name = cursor.take_if("(").is_some();
     let word = has_name.then(|| cursor.take_word().0);
     let name = word.as_deref().unwrap_or(rest);
-    if !has_name || PROGRAM.iter().all(|metric| metric.name != token.text) || !name.starts_with(char::is_alphabetic) {
+    let metric = PROGRAM.iter().find(|metric| metric.name == token.text);
+    let Some(metric) = metric.filter(|_| has_name && name.starts_with(char::is_alphabetic)) else {
         let name = if name.starts_with(char::is_alphabetic) { name } else { "NAME" };
         let forms = PROGRAM.map(|metric| format!("{}({name})", metric.name)).join(", ");
         return Some(Err(token.error(format!("a program reports several values in a run; write one of {forms}"))));
-    }
-    Some(cursor.expect(")").map(|_| MetricRef::metric(metric_of_table(token.text, name), Unit::Count)))
+    };
+    Some(cursor.expect(")").map(|_| MetricRef::named(metric_of_table(token.text, name), metric)))
+}
+
+/// Splits a name such as `program.max(queue)` into the statistic and the name under which the program reports its values.
+fn split_metric(name: &str) -> Option<(&'static Metric, &str)> {
+    let (statistic, part) = name.strip_suffix(')')?.split_once('(')?;
+    Some((PROGRAM.iter().find(|known| known.name == statistic)?, part))
 }
 
 impl MetricRef {
     /// If this is a metric of a program: all statistics of the same values.
     pub(crate) fn program_statistics(&self) -> Vec<MetricRef> {
-        let Some(name) = metrics::program_part(&self.name) else { return Vec::new() };
-        PROGRAM.iter().map(|metric| MetricRef::metric(metric_of_table(metric.name, name), Unit::Count)).collect()
+        let Some((_, name)) = split_metric(&self.name) else { return Vec::new() };
+        PROGRAM.iter().map(|metric| MetricRef::named(metric_of_table(metric.name, name), metric)).collect()
     }
 }

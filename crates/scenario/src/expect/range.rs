@@ -5,10 +5,10 @@
 
 use super::{Comparator, Comparison, ExpressionError, Formula, Statistic, Subject};
 use crate::arithmetic::{Node, Origin};
-use crate::metrics::{self, Unit};
+use crate::metrics::Unit;
 use crate::statistics::Support;
 
-fn value_range(subject: &Subject) -> (f64, f64) {
+pub(super) fn value_range(subject: &Subject) -> (f64, f64) {
     let support = match subject {
         Subject::Rate(_) => Support::Share,
         Subject::Operations(..) => Support::NonNegative,
@@ -75,9 +75,7 @@ impl Comparison {
         let (low, high) = value_range(&self.subject);
         let is_in_every_run = match &self.subject {
             Subject::Rate(_) => true,
-            Subject::EachRun(metric) | Subject::Statistic(_, metric) => {
-                metrics::is_in_every_run(&metric.name) && !metric.has_period()
-            }
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.meaning.is_in_every_run && !metric.has_period(),
             Subject::Operations(..) => false,
         };
         let name = self.subject.name();

@@ -4,7 +4,7 @@ use super::format::format_metric;
 use super::verdict::{ExpectationVerdict, VerdictStatus};
 use super::{Claim, Comparator, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::numbers::format_count;
-use crate::statistics::{Moments, Support, runs_to_bound, share_interval};
+use crate::statistics::{Interval, Moments, Support, runs_to_bound, share_interval};
 use quorate_engine::time::Nanos;
 
 /// A scenario gets at most this many seeds without asking for them.
@@ -26,14 +26,14 @@ impl Expectation {
     /// Whether the interval of a quantile or a rate reaches both sides of the bound, so that further runs may turn the verdict.
     pub fn is_close(&self, verdict: &ExpectationVerdict) -> bool {
         let Claim::Compare(comparison) = &self.claim else { return false };
-        let is_open = |interval| comparison.judge_interval(interval) == VerdictStatus::Undecided;
+        let is_open = |interval: Interval| comparison.judge(interval.into()) == VerdictStatus::Undecided;
         (2..=DEFAULT_SEEDS_MAX.into()).contains(&comparison.runs_needed()) && verdict.interval.is_some_and(is_open)
     }
 }
 
 impl Comparison {
     /// The fewest runs with which the interval of a quantile or a rate can have an end that meets the bound.
-    pub(super) fn runs_needed(&self) -> u64 {
+    pub fn runs_needed(&self) -> u64 {
         let (below, above) = match &self.subject {
             Subject::Rate(_) => (1.0 - self.bound, self.bound),
             Subject::Operations(quantile, _) | Subject::Statistic(Statistic::Quantile(quantile), _) => {
@@ -53,15 +53,15 @@ impl Comparison {
     }
 
     /// Leaves the verdict on fewer runs than `needed` undecided, unless they already refute the bound.
-    pub(super) fn withhold(&self, verdict: &mut ExpectationVerdict, needed: u64) {
-        if verdict.interval.is_some_and(|interval| self.judge_interval(interval) == VerdictStatus::Failed) {
+    pub fn withhold(&self, verdict: &mut ExpectationVerdict, needed: u64) {
+        if verdict.interval.is_some_and(|interval| self.judge(interval.into()) == VerdictStatus::Failed) {
             return;
         }
         verdict.standing = VerdictStatus::Undecided;
         verdict.add_remark(format!("too few seeds: this takes {}", format_count(needed)));
     }
 
-    pub(super) fn sample_size_remark(
+    pub fn sample_size_remark(
         &self,
         statistic: Statistic,
         metric: &MetricRef,

@@ -1,10 +1,12 @@
 //! Defines the input ([`RunResults`]) and the output ([`ExpectationVerdict`]) of judging an expectation: a check or a bound that
 //! a scenario requires of its runs.
 
-use super::Censoring;
+use super::checks::is_assertion;
+use super::{Claim, MetricRef, Subject};
+use crate::metrics::Value;
 use crate::statistics::{Interval, Latencies};
-use quorate_check::Verdict;
-use quorate_harness::judge::Finding;
+use quorate_harness::job::Findings;
+use quorate_harness::judge::{Finding, Status};
 use std::borrow::Cow;
 
 /// Introduces the example that follows a count of runs.
@@ -12,20 +14,37 @@ pub const IN_THE_FIRST: &str = "in the first: ";
 
 /// The view of a run that expectations are evaluated on.
 pub trait RunResults {
-    /// Returns a metric in its registered unit, or `None` if the run produced no value for it.
+    /// The listed number of a metric, in its unit.
     fn metric(&self, name: &str) -> Option<f64>;
 
-    /// Returns the verdict of a check, or `None` if the check was not evaluated in this run.
-    fn check(&self, name: &str) -> Option<&Verdict>;
+    fn findings(&self) -> &Findings;
 
-    /// The findings behind the verdicts, as far as the run has kept them.
-    fn known_findings(&self) -> &[Finding] {
-        &[]
+    /// The value of a metric, if it is not exactly its listed number. It may lack that number.
+    fn inexact_value(&self, name: &str) -> Option<Value>;
+
+    /// `None` if the check was not evaluated in this run.
+    fn check(&self, name: &str) -> Option<&Finding> {
+        self.findings().of(name)
     }
 
-    /// The values that a bound judges in place of the metric's listed one, if they differ.
-    fn censoring(&self, _metric: &str) -> Option<Censoring> {
-        None
+    /// `None` if the run had nothing to measure.
+    fn value(&self, metric: &MetricRef) -> Option<Value> {
+        let number = self.metric(&metric.name);
+        match self.inexact_value(&metric.name) {
+            Some(value) if value.is_unfinished() && metric.is_truth() && value.range.high > 1.0 => Some(Value::UNDECIDED),
+            Some(value) => Some(Value { listed: value.listed.or(number), ..value }),
+            None => number.map(Value::point).or_else(|| self.value_of_check(metric.check()?)),
+        }
+    }
+
+    /// 1 if the check holds, and 0 if it is violated. A run that does not reach an assertion counts against its rate.
+    fn value_of_check(&self, check: &str) -> Option<Value> {
+        match self.check(check).map(|finding| finding.status) {
+            Some(Status::Held) => Some(Value::of_condition(true)),
+            Some(Status::Violated) => Some(Value::of_condition(false)),
+            Some(Status::NothingSeen) if !is_assertion(check) => None,
+            _ => Some(Value::UNDECIDED),
+        }
     }
 
     /// The latencies of the operations.
@@ -69,6 +88,11 @@ impl VerdictStatus {
     /// Like `VerdictStatus::in_runs`, with the description of the first such run.
     pub fn with_example(self, count: u64, runs: u64, first_run: &str) -> String {
         format!("{}; {IN_THE_FIRST}{first_run}", self.in_runs(count, runs))
+    }
+
+    /// That of a run by one of its checks. A check that does not apply counts as held.
+    pub fn of_finding(finding: &Finding) -> VerdictStatus {
+        if finding.status.is_undecided() { VerdictStatus::Undecided } else { VerdictStatus::from_bool(!finding.is_violated()) }
     }
 
     pub fn from_bool(holds: bool) -> VerdictStatus {
@@ -130,17 +154,25 @@ impl ExpectationVerdict {
     }
 
     /// Copies the counts and indices of failed runs from `per_run`.
-    pub(super) fn with_run_counts(self, per_run: ExpectationVerdict) -> ExpectationVerdict {
+    pub fn with_run_counts(self, per_run: ExpectationVerdict) -> ExpectationVerdict {
         let ExpectationVerdict { failed, undecided, first_failed, worst, .. } = per_run;
         ExpectationVerdict { failed, undecided, first_failed, worst, ..self }
     }
 
     /// Fills in the counts and indices for a verdict on a single run.
-    pub(super) fn with_counts_of_one_run(self) -> ExpectationVerdict {
+    pub fn with_counts_of_one_run(self) -> ExpectationVerdict {
         let [failed, undecided] =
             [VerdictStatus::Failed, VerdictStatus::Undecided].map(|status| u64::from(self.standing == status));
         let first_failed = (failed > 0).then_some(0);
         ExpectationVerdict { failed, undecided, first_failed, worst: first_failed, ..self }
+    }
+
+    /// For a claim that did not hold: `observed` without the example of [`VerdictStatus::with_example`].
+    pub fn without_example(&self, claim: &Claim, runs: u64) -> String {
+        let is_of_each_run = matches!(claim, Claim::Compare(comparison) if matches!(comparison.subject, Subject::EachRun(_)));
+        let count = if self.standing == VerdictStatus::Failed { self.failed } else { self.undecided };
+        let has_example = runs > 1 && count > 0 && (is_of_each_run || self.value.is_none());
+        if has_example { self.standing.in_runs(count, runs) } else { self.observed.clone() }
     }
 
     /// Adds a caveat to both `remarks` and `observed`.

@@ -1,8 +1,9 @@
 //! The metrics `alerts.NAME.…`. They depend on the scenario, so a run keeps them beside its filtered message counts.
 
 use super::{AlertHistory, Dashboard, SampledRun};
+use crate::expect::alerts::{ALERT_MEASURES, split_alert_metric};
 use crate::expect::{MetricRef, MetricSource};
-use crate::metrics::{ALERT_MEASURES, split_alert_metric};
+use crate::metrics::Meaning;
 use crate::plan::Plan;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
@@ -51,7 +52,7 @@ fn check_alert_exists(plan: &Plan, metric: &MetricRef) -> Result<(), String> {
 
 pub(crate) fn alert_metric_refs(plan: &Plan) -> Vec<MetricRef> {
     rules(plan)
-        .flat_map(|rule| ALERT_MEASURES.map(|(measure, unit)| MetricRef::metric(metric_name(rule, measure), unit)))
+        .flat_map(|rule| ALERT_MEASURES.map(|(measure, unit)| MetricRef::new(metric_name(rule, measure), unit, Meaning::PLAIN)))
         .collect()
 }
 

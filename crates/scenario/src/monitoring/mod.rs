@@ -19,12 +19,12 @@ use crate::arithmetic::ExpressionError;
 use crate::expect::{MetricRef, MetricSource};
 use crate::plan::{Plan, PlanScope};
 use fault_periods::{FaultPeriods, fault_periods};
-use quorate_check::Verdict;
 use quorate_engine::monitoring::Sample;
 use quorate_engine::monitoring_settings::Monitoring;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};
-use quorate_harness::job::Check;
+use quorate_harness::job::Findings;
+use quorate_harness::judge::Finding;
 
 /// A scenario's named metrics and its alerts.
 pub struct Dashboard {
@@ -53,7 +53,7 @@ impl Dashboard {
 pub struct SampledRun<'r> {
     pub plan: &'r Plan,
     pub outcome: &'r Outcome,
-    pub checks: &'r [Check],
+    pub checks: &'r Findings,
 }
 
 impl<'r> SampledRun<'r> {
@@ -71,8 +71,8 @@ impl<'r> SampledRun<'r> {
 
     /// A check that fails only after the run counts as one violation in the last interval.
     fn violations_in(&self, sample: &Sample) -> u64 {
-        let has_time = |check: &Check| self.outcome.violations.iter().any(|found| found.broken.property == check.name);
-        let failed_later = self.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)) && !has_time(check));
+        let has_time = |finding: &Finding| self.outcome.violations.iter().any(|found| found.broken.property == finding.check);
+        let failed_later = self.checks.violations().filter(|finding| !has_time(finding));
         sample.violations + if sample.until == self.end() { failed_later.count() as u64 } else { 0 }
     }
 }

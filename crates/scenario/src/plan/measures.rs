@@ -2,7 +2,7 @@
 
 use super::{CI_SEEDS, Plan};
 use crate::expect::{Aggregate, DEFAULT_SEEDS_MAX, DerivedMetric, Formula, MetricRef, MetricSource};
-use crate::metrics::SAMPLED;
+use crate::metrics::general::on_request::SAMPLED;
 use crate::numbers::round_slice_length;
 use quorate_engine::monitoring_settings::Monitoring;
 use quorate_engine::time::Nanos;
@@ -41,10 +41,22 @@ impl Plan {
             || aggregates.any(|(aggregate, _)| matches!(aggregate, Aggregate::Pooled(..)))
     }
 
+    /// A metric that the runs list, of the protocol or on request.
+    pub fn metric(&self, name: &str) -> Option<MetricRef> {
+        let on_request = self.slices.iter().find(|slice| *slice.name == *name).cloned();
+        on_request.or_else(|| crate::metrics::for_protocol(self.protocol.0).find(|metric| metric.name == name).map(MetricRef::of))
+    }
+
+    /// The metrics that an expectation or a derived metric reads, perhaps several times.
+    pub fn judged_inputs(&self) -> impl Iterator<Item = MetricRef> {
+        let bounded = self.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+        bounded.chain(self.derived_metrics.iter().flat_map(|derived| derived.formula.inputs()))
+    }
+
     /// Whether the metric comes from the samples of a monitored run.
     pub fn is_sampled(&self, metric: &MetricRef) -> bool {
         let is_source = |name| metric.of == MetricSource::Metric(name);
-        SAMPLED.iter().any(|(name, _)| is_source(*name)) && !self.protocol.metrics.iter().any(|own| is_source(own.name))
+        SAMPLED.iter().any(|sampled| is_source(sampled.name)) && !self.protocol.metrics.iter().any(|own| is_source(own.name))
     }
 
     /// Whether the runs compute the metric of this name from a formula, or from events.

@@ -44,10 +44,11 @@ pub use scope::PlanScope;
 pub(crate) use shared_links::SharedBandwidths;
 pub(crate) use traces::{LISTED_ROWS_MAX, VALUE_BYTES_MAX, reference_table, select_rows, with_mean_size};
 pub(crate) use unlinked::starts_with_node_and_edge_counts;
-pub use window::Window;
 
 use crate::arithmetic::Quantity;
+use crate::expect::alerts::split_alert_metric;
 use crate::expect::{DerivedMetric, Expectation, MetricRef, NamedMeasure, Proviso, RelativeBound, SIMULATED_TIME};
+use crate::metrics::{Meaning, Unit, for_protocol};
 use editing_session::EditingSession;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;
@@ -515,16 +516,17 @@ impl Plan {
         if self.is_sampled(metric) {
             self.take_samples();
         }
-        let is_on_request = metric.is_filtered() || metric.is_derived() || metric.is_event_rate() || self.is_sampled(metric);
-        let is_named_on_request = *metric.name == *SIMULATED_TIME || crate::metrics::EXTREME_LATENCIES.contains(&&*metric.name);
-        if (is_on_request || is_named_on_request) && !self.slices.contains(metric) {
+        let is_listed =
+            |name: &str| for_protocol(self.protocol.0).any(|listed| listed.name == name) || split_alert_metric(name).is_some();
+        let is_on_request = metric.is_derived() || metric.is_event_rate() || !is_listed(&metric.name);
+        if is_on_request && !self.slices.contains(metric) {
             self.slices.push(metric.clone());
         }
         // Sweeps can then plot each of them.
         let statistics = metric.program_statistics().into_iter().filter(|other| !self.slices.contains(other));
         self.slices.extend(statistics.collect::<Vec<_>>());
         if metric.is_event_rate() && self.slices.iter().all(|slice| *slice.name != *SIMULATED_TIME) {
-            self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
+            self.slices.push(MetricRef::new(SIMULATED_TIME, Unit::Seconds, Meaning::PLAIN));
         }
     }
 }

@@ -1,21 +1,15 @@
 //! Defines the measurement window: the time in which clients are active, without the warm-up and the cool-down.
 
 use super::Plan;
+use crate::metrics::analysis::operations::population_index;
+use crate::metrics::analysis::window::{Window, WindowedRun};
 use quorate_engine::meter::{MeteredPeriod, WindowMargins};
+use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::HostGroup;
 use quorate_engine::setup::Population;
+use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
-
-/// The measurement window of a run.
-pub struct Window {
-    /// The parts of the window, which may overlap. Rates are per second of their union.
-    pub periods: Vec<MeteredPeriod>,
-    /// The end of the warm-up, or 0 if there is none.
-    pub opens: Time,
-    /// The start of the cool-down, or [`Time::NEVER`] if there is none.
-    pub closes: Time,
-}
 
 impl Plan {
     /// The longest time that a run can have between the start and the end of its clients' activity.
@@ -62,6 +56,19 @@ impl Plan {
         let closes = if cool_down > 0 { Time(end.0.saturating_sub(cool_down)) } else { Time::NEVER };
         periods.iter_mut().for_each(|period| (period.from, period.until) = (period.from.max(opens), period.until.min(closes)));
         Window { periods, opens, closes }
+    }
+
+    /// A run of this plan, seen through its window.
+    pub fn windowed<'r>(&self, setup: &'r Setup, outcome: &'r Outcome) -> WindowedRun<'r> {
+        let finished_at = |index: usize| {
+            let population = &setup.populations[index];
+            let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+            let limit = limit.into_iter().chain(self.request_trace(population).map(|trace| u64::from(trace.row_count))).min()?;
+            // Generated operations are listed in order of invocation.
+            let mut own = outcome.operations.iter().filter(|operation| population_index(setup, operation.client) == Some(index));
+            own.nth(usize::try_from(limit - 1).ok()?)?.invoked()
+        };
+        WindowedRun::new(self.window(&setup.populations, finished_at), setup, outcome)
     }
 
     /// Whether the warm-up and the cool-down leave any time to measure.

@@ -14,7 +14,7 @@ pub use unused::unused_settings;
 use crate::draw::add_draws;
 use crate::escape::one_line;
 use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
-use crate::metrics::Trait;
+use crate::metrics::Kind;
 use crate::plan::Plan;
 use crate::text::{self, Errors, Files, Override, Source, line_of, own_requests};
 use quorate_harness::registry::Registry;
@@ -110,7 +110,7 @@ fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<Stri
     if counts_rounds && plan.protocol.is_opaque {
         return Some("a program's rounds are unknown; bound convergence.time".to_string());
     }
-    let is_convergence = expectation.claim.inputs().iter().any(|metric| Trait::Convergence.is_of(&metric.name));
+    let is_convergence = expectation.claim.inputs().iter().any(|metric| metric.meaning.kind == Kind::Convergence);
     let is_own =
         plan.protocol.options_define_test && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
     if is_own && is_convergence && !plan.has_probes() {

@@ -13,6 +13,12 @@ pub struct Interval {
     pub high: f64,
 }
 
+impl From<Interval> for crate::metrics::Range {
+    fn from(Interval { low, high }: Interval) -> crate::metrics::Range {
+        crate::metrics::Range { low, high }
+    }
+}
+
 impl Interval {
     pub const UNBOUNDED: Interval = Interval { low: f64::NEG_INFINITY, high: f64::INFINITY };
 

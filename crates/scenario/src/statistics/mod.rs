@@ -3,6 +3,7 @@
 
 mod bisection;
 pub mod coverage;
+mod estimator;
 mod exponent;
 mod interval;
 mod method;
@@ -14,96 +15,27 @@ mod poisson;
 pub mod select;
 mod share;
 mod special;
+pub use crate::metrics::{LatencyScope, Quantile, gcd, mean};
 pub(crate) use special::beta_cdf;
 
+pub use estimator::{Estimator, Rigour};
 pub use exponent::fit_exponent;
 pub use interval::quantile_ranks;
 pub use interval::{
     Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, standard_deviation, standard_error,
     student_interval,
 };
-pub(crate) use interval::{interval_between, sequential_quantile_ranks};
+use interval::{interval_between, sequential_quantile_ranks};
 pub use method::MeanMethod;
 pub use moments::is_binary;
 pub use moments::{Moments, Support, hoeffding_interval};
-pub use operations::{BoundMet, Latencies, PooledLatencies};
-pub use operations::{LatencyScope, MergedLatencies, Unserved};
+pub use operations::{BoundMet, End, Latencies, PooledLatencies};
+pub use operations::{MergedLatencies, Unserved};
 pub(crate) use order_statistics::OrderStatistics;
 pub(crate) use poisson::poisson_interval;
 pub use share::{ConfidenceSequence, share_interval};
 
-use std::{fmt, iter};
-
-/// A quantile as an exact ratio, strictly between 0 and 1.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Quantile {
-    numerator: u64,
-    denominator: u64,
-}
-
-impl Quantile {
-    pub const P50: Quantile = Quantile { numerator: 1, denominator: 2 };
-    pub const P90: Quantile = Quantile { numerator: 9, denominator: 10 };
-    pub const P99: Quantile = Quantile { numerator: 99, denominator: 100 };
-
-    /// Parses the digits that follow `p` in a quantile's name: `99` is 99 %, and both `999` and `99.9` are 99.9 %. Returns `None`
-    /// if the digits are malformed or denote 0 % or 100 %.
-    pub fn of_percent_digits(digits: &str) -> Option<Quantile> {
-        let (whole, fraction) = match digits.split_once('.') {
-            Some((whole, fraction)) if !fraction.is_empty() && whole.len() <= 2 => (whole, fraction),
-            Some(_) => return None,
-            None => digits.split_at_checked(digits.len().min(2))?,
-        };
-        let text = format!("{whole}{fraction}");
-        let all_digits = !whole.is_empty() && text.len() <= 12 && text.bytes().all(|byte| byte.is_ascii_digit());
-        let numerator = if all_digits { text.parse::<u64>().ok()? } else { return None };
-        // `p100` must be rejected explicitly, because it would otherwise be read as 10.0 %.
-        if numerator == 0 || digits == "100" {
-            return None;
-        }
-        let denominator = 10u64.pow(2 + fraction.len() as u32);
-        let divisor = gcd(numerator, denominator);
-        Some(Quantile { numerator: numerator / divisor, denominator: denominator / divisor })
-    }
-
-    pub fn to_f64(self) -> f64 {
-        self.numerator as f64 / self.denominator as f64
-    }
-
-    /// The quantile of values in ascending order, by nearest rank: the smallest value such that at least this fraction of the
-    /// values is less than or equal to it. There is no interpolation, so infinite values are allowed. `sorted` must not be empty.
-    pub fn of(self, sorted: &[f64]) -> f64 {
-        assert!(!sorted.is_empty(), "the quantile of an empty sample is undefined");
-        sorted[self.rank(sorted.len() as u64) as usize - 1]
-    }
-
-    /// The 1-based rank of the quantile among `count` values in ascending order.
-    pub fn rank(self, count: u64) -> u64 {
-        (u128::from(count) * u128::from(self.numerator)).div_ceil(u128::from(self.denominator)) as u64
-    }
-}
-
-impl fmt::Display for Quantile {
-    /// Writes the name, such as `p99` or `p99.9`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let percent_numerator = u128::from(self.numerator) * 100;
-        let denominator = u128::from(self.denominator);
-        write!(f, "p{}", percent_numerator / denominator)?;
-        let mut remainder = percent_numerator % denominator;
-        if remainder > 0 {
-            f.write_str(".")?;
-        }
-        while remainder > 0 {
-            write!(f, "{}", remainder * 10 / denominator)?;
-            remainder = remainder * 10 % denominator;
-        }
-        Ok(())
-    }
-}
-
-pub(crate) fn gcd(a: u64, b: u64) -> u64 {
-    if b == 0 { a } else { gcd(b, a % b) }
-}
+use std::iter;
 
 /// Summary statistics of one metric over many runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -161,12 +93,6 @@ pub fn sorted(values: &[f64]) -> Vec<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_unstable_by(f64::total_cmp);
     sorted
-}
-
-/// Returns the arithmetic mean. Panics if `values` is empty.
-pub fn mean(values: &[f64]) -> f64 {
-    assert!(!values.is_empty(), "the mean of an empty sample is undefined");
-    values.iter().sum::<f64>() / values.len() as f64
 }
 
 /// Converts an interval to an error bar, whose finite ends lie within `support`. Returns `None` if both ends are infinite.

@@ -12,6 +12,7 @@ use super::bisection::bisect;
 use super::interval::{Interval, student_interval};
 use super::method::MeanMethod;
 use super::share::share_interval;
+use crate::metrics::Unit;
 use libm::{log, pow, sqrt};
 
 /// The runs that Student's t needs beyond Cochran's rule. Fewer runs often lack the rare values that would reveal a skew.
@@ -44,6 +45,17 @@ pub struct Moments {
     pub is_binary: bool,
 }
 
+impl Support {
+    /// That of a metric.
+    pub fn of(unit: Unit, is_signed: bool) -> Support {
+        match unit {
+            Unit::Ratio => Support::Share,
+            _ if is_signed => Support::Real,
+            Unit::Seconds | Unit::Bytes | Unit::Count => Support::NonNegative,
+        }
+    }
+}
+
 impl Moments {
     /// Computes the moments of a sample, which must not be empty.
     pub fn of(values: &[f64]) -> Moments {
@@ -53,7 +65,7 @@ impl Moments {
 
     /// Computes the moments in two passes over `values`. Also returns the mean as [`super::mean`] computes it, which keeps its
     /// rounding error if all values are equal.
-    pub(crate) fn in_passes(values: impl Iterator<Item = f64> + Clone) -> (f64, Moments) {
+    pub fn in_passes(values: impl Iterator<Item = f64> + Clone) -> (f64, Moments) {
         let (mut count, mut min, mut max, mut all_binary) = (0, f64::INFINITY, f64::NEG_INFINITY, true);
         let observe = |value: &f64| {
             (count, min, max) = (count + 1, value.min(min), value.max(max));

@@ -6,8 +6,8 @@
 //! above it, the observed range of the shares is used instead.
 
 use super::bisection::bisect_integers;
-use super::{Interval, Moments, Quantile, Support};
-
+use super::{Interval, LatencyScope, Moments, Quantile, Support};
+use crate::metrics::{Range, Unanswered, Value};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{Nanos, seconds};
 use std::borrow::Cow;
@@ -59,24 +59,15 @@ fn to_seconds(latency: Nanos) -> f64 {
     if latency == NEVER { f64::INFINITY } else { seconds(latency) }
 }
 
-/// The operations that a latency covers.
+/// Which latencies the operations without an answer have in a histogram.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum LatencyScope {
-    Run,
-    /// Those that were requested in the measurement window.
-    Window,
-}
-
-impl LatencyScope {
-    pub const ALL: [LatencyScope; 2] = [LatencyScope::Run, LatencyScope::Window];
-
-    pub fn select(self, run: Cow<'_, Latencies>) -> Cow<'_, Latencies> {
-        match (self, run) {
-            (LatencyScope::Window, Cow::Borrowed(Latencies { window: Some(window), .. })) => Cow::Borrowed(&**window),
-            (LatencyScope::Window, Cow::Owned(Latencies { window: Some(window), .. })) => Cow::Owned(*window),
-            (_, run) => run,
-        }
-    }
+pub enum End {
+    /// Those that have ended without an answer are left out, and those in flight end now.
+    OfAnswers,
+    /// Those that have ended without an answer are endless, and those in flight end now.
+    Low,
+    /// All are endless.
+    High,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -102,6 +93,15 @@ impl Latencies {
         Latencies::from_counts(buckets.map(|bucket| (bucket[bucket.len() - 1], bucket.len() as u64)))
     }
 
+    /// Those of the operations in a scope.
+    pub fn select(run: Cow<'_, Latencies>, scope: LatencyScope) -> Cow<'_, Latencies> {
+        match (scope, run) {
+            (LatencyScope::Window, Cow::Borrowed(Latencies { window: Some(window), .. })) => Cow::Borrowed(&**window),
+            (LatencyScope::Window, Cow::Owned(Latencies { window: Some(window), .. })) => Cow::Owned(*window),
+            (_, run) => run,
+        }
+    }
+
     pub fn count(&self) -> u64 {
         self.buckets.last().map_or(0, |bucket| bucket.cumulative_count)
     }
@@ -122,35 +122,51 @@ impl Latencies {
         Latencies { unserved: (unserved != Unserved::default()).then(|| Box::new(unserved)), ..self }
     }
 
+    /// Whether running replicas have answered all operations.
+    pub fn is_exact(&self) -> bool {
+        self.unserved.is_none()
+    }
+
     pub fn unserved(&self) -> Option<&Unserved> {
         self.unserved.as_deref()
     }
 
-    /// The latencies that a bound judges. An operation without an answer is infinitely slow, and so is one in flight that has
-    /// waited for longer than `bound_s`.
-    pub fn against_bound(run: Cow<'_, Latencies>, bound_s: f64) -> Cow<'_, Latencies> {
-        let unanswered_count = run.unserved().map_or(0, |it| it.refused_while_down.count() + it.abandoned_count);
-        Latencies::with_infinite(run, bound_s, unanswered_count)
+    /// The latencies of all operations, at one end of their ranges.
+    pub fn at(run: Cow<'_, Latencies>, end: End) -> Cow<'_, Latencies> {
+        let Some(unserved) = run.unserved() else { return run };
+        let ended = run.ended(end != End::OfAnswers);
+        let open = match end {
+            End::High => {
+                Latencies::from_counts([(NEVER, unserved.in_flight.count())].into_iter().filter(|(_, count)| *count > 0))
+            }
+            End::OfAnswers | End::Low => unserved.in_flight.clone(),
+        };
+        Cow::Owned(MergedLatencies::of([&ended, &open].into_iter().map(Cow::Borrowed)).all)
     }
 
-    /// Like [`Latencies::against_bound`], but leaves out the operations that have ended without an answer.
-    pub(crate) fn known_against_bound(run: Cow<'_, Latencies>, bound_s: f64) -> Cow<'_, Latencies> {
-        Latencies::with_infinite(run, bound_s, 0)
+    /// The answers of running replicas, and if it `counts_unanswered`, the other operations that have ended as infinitely slow.
+    fn ended(&self, counts_unanswered: bool) -> Latencies {
+        let refused = self.unserved().into_iter().flat_map(|unserved| unserved.refused_while_down.counts());
+        let refused = ChunkMap::from_iter(refused.map(|(max, count)| (bucket_end(max), count)));
+        let answered = self.counts().map(|(max, count)| (max, count - refused.get(&bucket_end(max)).unwrap_or(&0)));
+        let unanswered = counts_unanswered.then(|| (NEVER, self.unanswered().count));
+        Latencies::from_counts(answered.chain(unanswered).filter(|(_, count)| *count > 0))
     }
 
-    /// The answers, and as infinitely slow the overdue operations and `unanswered_count` others.
-    fn with_infinite(run: Cow<'_, Latencies>, bound_s: f64, unanswered_count: u64) -> Cow<'_, Latencies> {
-        let Some(Unserved { refused_while_down, in_flight, .. }) = run.unserved() else { return run };
-        let refused = ChunkMap::from_iter(refused_while_down.counts().map(|(max, count)| (bucket_end(max), count)));
-        let answered = run.counts().map(|(max, count)| (max, count - refused.get(&bucket_end(max)).unwrap_or(&0)));
-        let overdue_count: u64 = in_flight.counts().filter(|(wait, _)| seconds(*wait) > bound_s).map(|(_, count)| count).sum();
-        let unanswered = (NEVER, unanswered_count + overdue_count);
-        Cow::Owned(Latencies::from_counts(answered.chain([unanswered]).filter(|(_, count)| *count > 0)))
+    pub fn unanswered(&self) -> Unanswered {
+        let Some(unserved) = self.unserved() else { return Unanswered { count: 0, total: self.count() } };
+        let total = self.count() + unserved.abandoned_count + unserved.in_flight.count();
+        Unanswered { count: unserved.refused_while_down.count() + unserved.abandoned_count, total }
     }
 
-    /// The number of operations that [`Latencies::against_bound`] has made infinitely slow.
-    pub(crate) fn unanswered_count(&self) -> u64 {
-        self.count() - self.count_up_to(NEVER - 1)
+    /// The value of a quantile in one run. `None` without operations.
+    pub fn value(&self, quantile: Quantile) -> Option<Value> {
+        if self.unserved.is_none() {
+            return self.quantile(quantile).map(Value::point);
+        }
+        let [low, high] = [End::Low, End::High].map(|end| Latencies::at(Cow::Borrowed(self), end).quantile(quantile));
+        let listed = self.ended(false).quantile(quantile).or(Some(f64::INFINITY));
+        Some(Value { listed, exceeds: None, range: Range { low: low?, high: high? }, unanswered: self.unanswered() })
     }
 
     /// The operations of all runs together, without their windows.
@@ -164,10 +180,9 @@ impl Latencies {
         })
     }
 
-    /// For each latency of an answer, in ascending order: the operations that meet it as a bound, and all that such a bound counts.
-    /// See [`Latencies::against_bound`].
+    /// For each latency of an answer, in ascending order: the operations that meet it as a bound, and those that have ended or outwaited it.
     pub fn bounds_met(&self) -> Vec<BoundMet> {
-        let ended = Latencies::against_bound(Cow::Borrowed(self), f64::INFINITY);
+        let ended = self.ended(true);
         let in_flight = self.unserved().map(|unserved| &unserved.in_flight);
         let bound_met = |&Bucket { max, cumulative_count }: &Bucket| {
             let overdue_count = in_flight.map_or(0, |waits| waits.count() - waits.count_up_to(max));

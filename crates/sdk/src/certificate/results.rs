@@ -6,6 +6,7 @@ use crate::loading::programs;
 use crate::terminal::CliError;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::TraceSelection;
+use quorate_harness::judge::verdict_of;
 use quorate_lab_core::corrections::Change;
 use quorate_run::run::{RunFailure, trace_adjusted_seed};
 use quorate_scenario::expect::VerdictStatus;
@@ -77,7 +78,11 @@ impl Results {
             root: tree.root(),
             digest: report.outcome.digest.to_string(),
             verdict: report.verdict.name().to_string(),
-            checks: report.checks.iter().map(|check| (check.name.to_string(), check.verdict.name().to_string())).collect(),
+            checks: report
+                .checks
+                .iter()
+                .map(|finding| (finding.check.to_string(), verdict_of(finding).name().to_string()))
+                .collect(),
             expectations: expectations
                 .map(|(entry, verdict)| (entry.name.clone(), verdict.standing.name().to_string()))
                 .collect(),

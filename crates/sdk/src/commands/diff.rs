@@ -12,8 +12,8 @@ use quorate_lab_core::compare::doubt::Doubt;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::sides::Sides;
 use quorate_lab_core::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_run::measure::stored::may_be_derived;
-use quorate_run::run::Unanswered;
+use quorate_run::estimate::may_be_derived;
+use quorate_run::value::Unanswered;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
@@ -23,9 +23,9 @@ use std::path::PathBuf;
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
 const FAILED: &str = "failed";
 
-/// These parts of `messages.total` are compared only on request, because each further metric widens all intervals.
-const ON_REQUEST: [&str; 5] =
-    ["messages.own", "messages.idle", "messages.after_loss", "messages.needless", "messages.vs_formula"];
+/// These parts of `messages.total` and `rest.time` are compared only on request, because each further metric widens all intervals.
+const ON_REQUEST: [&str; 6] =
+    ["messages.own", "messages.idle", "messages.after_loss", "messages.needless", "messages.vs_formula", "rest.last_progress"];
 
 /// The comparison at one point of a sweep, that is, one combination of parameter values. Plain runs count as a single point.
 struct PointComparison {
@@ -81,12 +81,21 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     if settings.is_empty() {
         return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
     }
-    drop_redefined(&PairedRuns::new(loader, [&before, &after].map(|side| (side, settings[0].clone())))?, &mut names, &asked)?;
+    let first = PairedRuns::new(loader, [&before, &after].map(|side| (side, settings[0].clone())))?;
+    drop_redefined(&first, &mut names, &asked)?;
     let lower_is_better = less.into_iter().chain([FAILED.to_string()]).collect();
     // The confidence level applies to all intervals jointly, so the correction for multiple comparisons needs their total number.
-    let test_count = names.iter().map(|name| tests_per_metric(name)).sum::<u64>() * settings.len() as u64;
-    let (registry, higher_is_better) = (loader.registry.clone(), more);
-    let rules = ComparisonRules { registry, margin: flags.margin, lower_is_better, higher_is_better, test_count };
+    let mut test_count = 0;
+    for name in &names {
+        let meaning = first.declaration(name).meaning;
+        // A wait that no run has is never tested.
+        let lacks_values =
+            |side: &StoredResult, point: &str| side.column(point, name).is_ok_and(|values| values.iter().all(Option::is_none));
+        let is_absent = |point: &&String| meaning.is_wait && lacks_values(&before, point) && lacks_values(&after, point);
+        test_count += tests_per_metric(meaning) * (settings.len() - settings.iter().filter(is_absent).count()) as u64;
+    }
+    drop(first);
+    let rules = ComparisonRules { margin: flags.margin, lower_is_better, higher_is_better: more, test_count };
     let points = settings
         .iter()
         .map(|point| compare_point(loader, flags, [&before, &after], point, &names, &rules))
@@ -164,7 +173,7 @@ fn compare_point(
                 name => [before.column(settings, name)?, after.column(settings, name)?],
             };
             let values = [0, 1].map(|side| indices.iter().map(|pair| columns[side][pair[side]]).collect::<Vec<_>>());
-            metrics.push(rules.compare(name, &values[0], &values[1]));
+            metrics.push(rules.compare(&paired.declaration(name), &values[0], &values[1]));
             missing.push(values.map(|values| values.iter().filter(|value| value.is_none()).count()));
             estimates
                 .push(paired.measure(0, name).ok().zip(paired.measure(1, name).ok()).map(|(old, new)| estimate([&old, &new])));
@@ -204,7 +213,7 @@ fn compare_point(
     let row_pairs = || indices.iter().map(|[old_index, new_index]| (&old_rows[*old_index], &new_rows[*new_index]));
     let has_passed = |row: &Row| !row.has_failed();
     let mut unanswered = [None, None];
-    if names.iter().any(|name| Unanswered::affects(name)) {
+    if names.iter().any(|name| paired.declaration(name).meaning.kind.omits_unanswered()) {
         unanswered = [paired.unanswered(0)?, paired.unanswered(1)?];
     }
     let differs = metrics.iter().any(|metric| metric.finding != Finding::Identical);

@@ -10,7 +10,6 @@ use clap::ValueEnum;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_run::describe::{Topic, TopicKind};
-use quorate_scenario::metrics::headlines::is_headline;
 use quorate_scenario::text::BuiltInMatrix;
 use serde_json::json;
 use std::path::Path;
@@ -67,7 +66,7 @@ fn list_topics(registry: &Registry, kind: TopicKind, request: &ListRequest<'_>) 
     }
     let row = |topic: &Topic| {
         let keyword = if let Topic::Protocol(protocol) = topic { protocol.family } else { "" };
-        let is_leading = matches!(topic, Topic::Metric(metric, protocols) if protocols.is_empty() && is_headline(metric.name));
+        let is_leading = matches!(topic, Topic::Metric(metric, _) if metric.is_headline());
         ListRow { keyword: keyword.to_string(), is_leading, ..ListRow::new(topic.name(), describe_topic(topic)) }
     };
     let footer =

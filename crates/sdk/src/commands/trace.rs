@@ -125,7 +125,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         let first_run = first_run.map_err(run_error)?;
         match flags.output_format() {
             TraceFormat::Html => viewed_selection(&first_run, flags.nodes.clone()),
-            _ => selection_for(first_run.whole(), flags.nodes.clone()),
+            _ => selection_for(first_run.whole(), &first_run.checks, flags.nodes.clone()),
         }
     } else {
         requested

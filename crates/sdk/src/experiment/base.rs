@@ -56,7 +56,8 @@ impl BaseRuns<'_> {
                 Ok(results) => (self.sweep, self.result) = (Some(sweep), Some(StoredResult::Sweep(Box::new(results)))),
                 Err(halt) => {
                     let (rows, columns, values) = (vec![Row::of_run(*halt.run)], Vec::new(), Vec::new());
-                    self.result = Some(StoredResult::Runs { report: PathBuf::new(), rows, columns, values });
+                    self.result =
+                        Some(StoredResult::Runs { report: PathBuf::new(), rows, columns, declared: Vec::new(), values });
                 }
             }
         }

@@ -9,7 +9,7 @@ use crate::sweeps::work::{Halt, Halts};
 use crate::terminal::CliError;
 use quorate_engine::Wire;
 use quorate_lab_core::sweep::{Manifest, Sweep};
-use quorate_run::measure::row::RunRow;
+use quorate_run::value::RunRow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

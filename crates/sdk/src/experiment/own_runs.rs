@@ -3,7 +3,6 @@
 use crate::resources::spill;
 use crate::sweeps::read::{Reader, Results};
 use crate::terminal::CliError;
-use quorate_check::Verdict;
 use quorate_run::run::StoppingTest;
 use quorate_run::run::{PlanRuns, RunSummary};
 use quorate_scenario::expect::{StoppingRule, VerdictStatus};
@@ -53,7 +52,7 @@ impl OwnSeeds {
                     decided = stopping.is_decided().then(|| runs.summarise(stopping.rule())).transpose().map_err(spill::error)?;
                     decided.take_if(|report| self.may_grow && stopping.extend_if_close(report));
                 } else if run.verdict == VerdictStatus::Failed {
-                    let is_violation = run.checks.iter().any(|(_, verdict)| matches!(verdict, Verdict::Violation(_)));
+                    let is_violation = run.checks.violations().next().is_some();
                     must_count_all |= is_violation || !has_base_failed;
                     missing_count += u64::from(!is_violation);
                 }

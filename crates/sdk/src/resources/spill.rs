@@ -1,8 +1,8 @@
 //! Bounds the memory of commands that run many seeds: results beyond a fixed budget go to a temporary file.
 
 use crate::terminal::{CliError, PathText};
+use quorate_run::judge::RunSet;
 use quorate_run::run::plan_runs::PlanRuns;
-use quorate_run::run::run_set::RunSet;
 use quorate_scenario::plan::Plan;
 use std::io;
 
@@ -16,7 +16,7 @@ pub(crate) fn accumulator(plan: &Plan) -> PlanRuns<'_> {
 
 /// Takes runs for measures, without expectations.
 pub(crate) fn run_set() -> RunSet<'static> {
-    RunSet::new(&[], None, RESULTS_IN_MEMORY_BYTES, Box::new(tempfile::spooled_tempfile(0)))
+    RunSet::new(&[], RESULTS_IN_MEMORY_BYTES, Box::new(tempfile::spooled_tempfile(0)))
 }
 
 pub(crate) fn error(error: io::Error) -> CliError {

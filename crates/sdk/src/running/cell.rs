@@ -7,7 +7,7 @@ use quorate_engine::trace::TraceSelection;
 use quorate_lab_core::table::counted::MeasuredPart;
 use quorate_lab_core::table::{SelectedCell, TablePlan};
 use quorate_lab_core::why::bill::BilledRun;
-use quorate_run::run::{RunFailure, Verify, run_seed, simulate, trace_seed};
+use quorate_run::run::{RunFailure, Verify, judge_seed, run_seed, trace_seed};
 use quorate_scenario::plan::Plan;
 use quorate_trace::describe::describe_request;
 use quorate_trace::{diagram, selection_for};
@@ -53,7 +53,7 @@ impl CellRun {
         let plan = &*self.plan.for_seed(self.seed);
         let selection = match self.start {
             Some(from) => TraceSelection { from, ..TraceSelection::default() },
-            None => selection_for(&simulate(plan, self.seed)?, None),
+            None => judge_seed(plan, self.seed, Verify::IfExpected).map(|run| selection_for(run.whole(), &run.checks, None))?,
         };
         let (report, trace) = trace_seed(plan, self.seed, selection)?;
         Ok(diagram::svg(&trace, &describe_run(plan, &report)))

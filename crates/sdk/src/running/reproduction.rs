@@ -3,7 +3,6 @@
 
 use crate::loading::{ScenarioInput, programs};
 use crate::terminal::{labelled_command, shell_quoted};
-use quorate_check::Verdict;
 use quorate_lab_core::shrink::{expectation_of_one_run, first_failure};
 use quorate_lab_core::why::bill::BillSubject;
 use quorate_run::report::cases::Case;
@@ -30,8 +29,7 @@ impl Reproduction {
 
     /// A single run, for the violation that its headline names.
     pub(crate) fn of_run(report: &RunReport<'_>) -> Reproduction {
-        let violated = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
-        let check = headline_check(violated.map(|check| check.name));
+        let check = headline_check(report.checks.violations().map(|finding| finding.check));
         let property = check.filter(|check| first_failure(report).as_deref() != Some(*check)).map(str::to_string);
         Reproduction { property, ..Reproduction::of_seeds(report.seed, 1) }
     }

@@ -25,9 +25,8 @@ use quorate_lab_core::guide::Guide;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
 use quorate_run::run::wanted::WantedMetrics;
-use quorate_run::run::{
-    Overloaded, ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate,
-};
+use quorate_run::run::{ReportDetail, RunReport, RunSummary, Verify, check_with_protocol, run_seed_with_detail, simulate};
+use quorate_run::value::Overloaded;
 use quorate_scenario::expect::checks::has_hung;
 use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
 use quorate_scenario::plan::Plan;
@@ -85,7 +84,7 @@ pub(crate) fn run_one(
     let plan = &*plan.for_seed(seed);
     let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Evidence)?;
     let history = take_history(&mut report);
-    let needs_confirmation = report.verdict == VerdictStatus::Failed && !has_hung(&report);
+    let needs_confirmation = report.verdict == VerdictStatus::Failed && !has_hung(&report.checks);
     let doubt = needs_confirmation.then(|| repetition::confirm_failure(plan, seed, report.outcome.digest)).flatten();
     // With many faults, the JSON takes longer than the run, and the text report does not need it.
     let document = LazyCell::new(|| {
@@ -311,7 +310,7 @@ fn run_seed<'p>(
             .map_err(|failure| scenario.run_error(seed, &failure))
     };
     let report = run()?;
-    if flags.twice && !has_hung(&report) {
+    if flags.twice && !has_hung(&report.checks) {
         let second_report = run()?;
         if report.to_json() != second_report.to_json() {
             return Err(CliError::System(format!(

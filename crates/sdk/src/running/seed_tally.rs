@@ -3,9 +3,9 @@
 use crate::resources::spill;
 use crate::terminal::CliError;
 use quorate_check::history::write;
-use quorate_run::measure::row::RunRow;
 use quorate_run::run::diagnosis::DiagnosisTally;
 use quorate_run::run::{MarkTally, PhaseProbe, PlanRuns, RunReport, RunSummary};
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::StoppingRule;
 use quorate_scenario::plan::{DrawnValue, Plan};
 

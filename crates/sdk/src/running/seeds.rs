@@ -7,11 +7,11 @@ use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab_core::search::runner::Runner;
-use quorate_run::measure::row::RunRow;
 use quorate_run::run::hangs::is_fatal_hang;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{PhaseProbe, run_seed_row};
 use quorate_run::run::{PlanRuns, RunSummary};
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::StoppingRule;
 
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify, run_seed_with_detail};

@@ -10,8 +10,8 @@ use quorate_lab_core::figures::{Chart, claims_figure, comparison_figure, costs_f
 use quorate_lab_core::search::tuning::tune;
 use quorate_lab_core::search::{SearchError, Tuning};
 use quorate_lab_core::table::{Job, TablePlan, TableReport, TableSearch};
-use quorate_run::measure::row::RunRow;
 use quorate_run::run::RunFailure;
+use quorate_run::value::RunRow;
 use quorate_scenario::text::Override;
 use std::path::Path;
 

@@ -13,10 +13,13 @@ use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::relative::{self, Pair, Terms};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
 use quorate_lab_core::sweep::{Axis, PointVerdict};
-use quorate_run::measure::notes::RunNotes;
-use quorate_run::run::Unanswered;
+use quorate_run::value::RunNotes;
+use quorate_run::value::Unanswered;
+use quorate_scenario::expect::MetricRef;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::expect::relative::RelativeBound;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::stored::meaning_of;
 use quorate_scenario::plan::Plan;
 use std::cell::OnceCell;
 
@@ -135,6 +138,12 @@ impl<'a> PairedRuns<'a> {
             (!self.rows[0].iter().any(|row| row.may_violate(check))).then(|| NewViolation { check: check.to_string(), seeds })
         };
         ChunkSet::from_iter(violated.map(|(check, _)| check)).into_iter().filter_map(violation).collect()
+    }
+
+    /// The declaration of a column before the change.
+    pub(crate) fn declaration(&self, name: &str) -> MetricRef {
+        let declared = self.sides[0].0.declaration(self.loader, name, self.plans()[0].as_ref());
+        declared.unwrap_or_else(|| MetricRef::stored(name, Unit::Count, meaning_of(name, None)))
     }
 
     pub(crate) fn measure(&self, side: usize, text: &str) -> Result<MeasuredRuns, CliError> {

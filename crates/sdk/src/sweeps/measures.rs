@@ -10,7 +10,8 @@ use quorate_lab_core::figures::sweep::source::SweepSource;
 use quorate_lab_core::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use quorate_lab_core::sweep::PointVerdict;
 use quorate_lab_core::sweep::point_measures::{PointEstimator, PointMeasures};
-use quorate_run::measure::{Estimate, RunRow};
+use quorate_run::estimate::Estimate;
+use quorate_run::value::RunRow;
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
 pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<[Chart; 2], CliError> {

@@ -308,7 +308,7 @@ mod tests {
     }
 
     fn manifest() -> Manifest {
-        let column = |name: &str| Column { name: name.to_string(), unit: Unit::Count };
+        let column = |name: &str| Column::plain(name, Unit::Count);
         Manifest {
             quorate: "1.2.3".to_string(),
             plan: Digest(5),

@@ -17,7 +17,8 @@ use quorate_lab_core::compare::stored::StoredComparisons;
 use quorate_lab_core::sweep::stored_rows::StoredBlock;
 use quorate_lab_core::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ranges};
 use quorate_program::folders::TemporaryFolder;
-use quorate_run::measure::notes::RunNotes;
+use quorate_run::stored::notes::presumed_notes;
+use quorate_run::value::RunNotes;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::experiment::Design;
 use quorate_scenario::text::{Override, Source};
@@ -267,7 +268,7 @@ impl Reader<'_> {
         let (point, _) = self.results.manifest.point_and_seed(rows.first);
         let has_notes = self.evidence()?.is_some_and(|evidence| evidence.notes(point, rows.first).is_some());
         if !has_notes && self.assumed_notes.as_ref().is_none_or(|(known, _)| *known != point) {
-            self.assumed_notes = Some((point, RunNotes::of_earlier_release(self.results.plan(point).as_ref())));
+            self.assumed_notes = Some((point, presumed_notes(self.results.plan(point).as_ref())));
         }
         let evidence = self.evidence()?;
         let assumed_notes = self.assumed_notes.as_ref().map_or(&*UNUSED, |(_, notes)| notes);

@@ -6,9 +6,13 @@ use crate::loading::{Loader, RunResult};
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::intern;
+use quorate_harness::job::Findings;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
-use quorate_run::measure::notes::RunNotes;
-use quorate_run::measure::row::RunRow;
+use quorate_run::stored::declarations;
+use quorate_run::stored::notes::presumed_notes;
+use quorate_run::value::RunNotes;
+use quorate_run::value::RunRow;
+use quorate_scenario::expect::MetricRef;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics;
 use quorate_scenario::plan::Plan;
@@ -25,6 +29,7 @@ pub(crate) enum StoredResult {
         /// Runs in the order of the file.
         rows: Vec<Row>,
         columns: Vec<String>,
+        declared: Vec<MetricRef>,
         /// The values of each column, in the order of the runs. `None` if a run does not have the metric.
         values: Vec<Vec<Option<f64>>>,
     },
@@ -48,7 +53,7 @@ pub(crate) struct Row {
 
 impl Row {
     pub(crate) fn of_run(run: RunRow) -> Row {
-        let checks = Some(standings(run.checks.iter().map(|(check, verdict)| (*check, verdict.name()))));
+        let checks = Some(standings_of(&run.checks));
         Row {
             seed: run.seed,
             digest: run.digest.to_string(),
@@ -69,6 +74,11 @@ impl Row {
     pub(super) fn may_violate(&self, check: &'static str) -> bool {
         self.checks.as_ref().map_or(self.has_failed(), |checks| checks.contains(&(check, VerdictStatus::Failed)))
     }
+}
+
+fn standings_of(findings: &Findings) -> Vec<(&'static str, VerdictStatus)> {
+    let judged = findings.iter().filter(|finding| finding.status.is_judged());
+    judged.map(|finding| (finding.check, VerdictStatus::of_finding(finding))).collect()
 }
 
 /// Takes the name of each check, with that of its verdict.
@@ -158,9 +168,7 @@ impl StoredResult {
                         let row = block.first + index as u64;
                         let (number, seed) = results.manifest.point_and_seed(row);
                         let evidence = reader.evidence()?;
-                        let checks = evidence
-                            .and_then(|evidence| evidence.check_verdicts(number, row))
-                            .map(|checks| standings(checks.iter().map(|(check, verdict)| (*check, verdict.name()))));
+                        let checks = evidence.and_then(|evidence| evidence.checks(number, row)).map(standings_of);
                         let notes = evidence.and_then(|evidence| evidence.notes(number, row));
                         rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), checks, notes });
                     }
@@ -195,6 +203,17 @@ impl StoredResult {
         }
     }
 
+    /// That of a column: from the scenario of a point, or else the stored one, or else that of a known protocol.
+    pub(crate) fn declaration(&self, loader: &Loader, name: &str, plan: Option<&Plan>) -> Option<MetricRef> {
+        let stored = || match self {
+            StoredResult::Runs { declared, .. } => declared.iter().find(|metric| *metric.name == *name).cloned(),
+            StoredResult::Sweep(results) => Some(results.manifest.columns.iter().find(|column| column.name == name)?.metric()),
+        };
+        let of_protocol = || loader.registry.iter().find_map(|protocol| metrics::find(protocol, name)).map(MetricRef::of);
+        let metric = plan.and_then(|plan| plan.metric(name)).or_else(stored).or_else(of_protocol)?;
+        Some(MetricRef::stored(name, metric.unit, metric.meaning))
+    }
+
     /// Parses a measure, and reads what it needs of the runs of a point, which are `rows`.
     pub(crate) fn measure(
         &self,
@@ -205,21 +224,14 @@ impl StoredResult {
         text: &str,
         column: &dyn Fn(&str) -> Result<Column, CliError>,
     ) -> Result<MeasuredRuns, CliError> {
-        let unit_of = |index: usize, name: &str| match self {
-            StoredResult::Runs { .. } => metrics::unit_of(loader.registry.iter(), name),
-            StoredResult::Sweep(results) => Some(results.manifest.columns[index].unit),
-        };
-        let columns = self.column_names().enumerate().map(|(index, name)| (name.to_string(), unit_of(index, name))).collect();
+        let columns = Vec::from_iter(self.column_names().filter_map(|name| self.declaration(loader, name, plan)));
         let stored = match (self, plan) {
             (StoredResult::Sweep(results), None) => results.stored_measure(results.point_number(point), text),
             _ => None,
         };
-        let mut runs = stored.map_or_else(|| MeasuredRuns::new(text, columns, plan), Ok).map_err(CliError::Input)?;
+        let mut runs = stored.map_or_else(|| MeasuredRuns::new(text, &columns, plan), Ok).map_err(CliError::Input)?;
         let columns = runs.columns.iter().map(|name| column(name)).collect::<Result<Vec<_>, _>>()?;
-        let assumed_notes = RunNotes::of_earlier_release(plan);
-        for (index, row) in rows.iter().enumerate() {
-            runs.add_run(row.seed, row.notes.as_ref().unwrap_or(&assumed_notes), columns.iter().map(|values| values[index]));
-        }
+        runs.add_runs(rows.iter().map(|row| (row.seed, row.notes.as_ref())), &columns, &presumed_notes(plan));
         if runs.needs_latencies() {
             let not_stored =
                 || CliError::Input("the result lacks the latencies of single operations; quorate sweep stores them".to_string());
@@ -324,5 +336,6 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));
     }
     let report = if path.ends_with("runs.jsonl") { path.with_file_name("report.json") } else { path.to_path_buf() };
-    Ok(StoredResult::Runs { report, rows, columns, values })
+    let declared = declarations::of_report(&read_report(&report).unwrap_or_default());
+    Ok(StoredResult::Runs { report, rows, columns, declared, values })
 }

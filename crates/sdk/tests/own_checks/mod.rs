@@ -223,7 +223,7 @@ fn plan_with(slip: Slip) -> Plan {
 }
 
 fn with_status(report: &RunReport<'_>, status: Status) -> Vec<&'static str> {
-    report.findings().filter(|finding| finding.status == status).map(|finding| finding.check).collect()
+    report.checks.iter().filter(|finding| finding.status == status).map(|finding| finding.check).collect()
 }
 
 #[test]
@@ -270,7 +270,7 @@ fn a_panic_has_its_time_node_and_line_and_no_check_holds() {
     ] {
         let plan = plan_with(slip);
         let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
-        let evidence = report.findings().find(|finding| finding.check == "no-panics").unwrap().evidence;
+        let evidence = report.checks.iter().find(|finding| finding.check == "no-panics").unwrap().evidence.clone();
         let location = evidence.strip_prefix(start).and_then(|rest| rest.strip_suffix(end)).expect(&evidence);
         let line: usize = location.strip_prefix(file!()).unwrap().split(':').nth(1).unwrap().parse().unwrap();
         assert!(include_str!("mod.rs").lines().nth(line - 1).unwrap().contains(&end[2..13]), "{evidence}");

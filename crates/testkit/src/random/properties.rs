@@ -103,13 +103,13 @@ impl Trial<'_> {
             let is_exempt = broken.iter().any(|promise| promise.subjects.is_empty() || promise.subjects.contains(&check));
             *is_within_fault_model && !has_caution && is_own && !is_exempt
         };
-        if report.checks.iter().any(|check| is_invariant(check.name)) {
+        if report.checks.iter().any(|finding| is_invariant(finding.check)) {
             self.count(INVARIANTS);
         }
-        if report.checks.iter().any(|check| is_promised(check.name) && !is_invariant(check.name)) {
+        if report.checks.iter().any(|finding| is_promised(finding.check) && !is_invariant(finding.check)) {
             self.count(PROMISES);
         }
-        for finding in report.findings().filter(|finding| finding.status == Status::Violated) {
+        for finding in report.checks.violations().cloned() {
             if is_invariant(finding.check) {
                 self.fail(INVARIANTS, finding.check, finding.evidence, text);
             } else if is_promised(finding.check) {
@@ -226,7 +226,7 @@ fn restarts(plan: &Plan) -> BTreeSet<(Time, NodeId)> {
 
 /// The findings of two runs on each check.
 fn pairs(one: &RunReport<'_>, other: &RunReport<'_>) -> impl Iterator<Item = (Finding, Finding)> {
-    one.findings().filter_map(|finding| other.findings().find(|other| other.check == finding.check).map(|other| (finding, other)))
+    one.checks.iter().filter_map(|finding| Some((finding.clone(), other.checks.of(finding.check)?.clone())))
 }
 
 /// The start of a panic's message, which is the same for all panics in one place.

@@ -37,15 +37,18 @@ fn measure(run: &RunView<'_, Node>, curves: &[ErrorCurve], end: Time) -> Measure
     /// The largest distance of a synchronised clock from the true time
     seconds!("clock.error_max", readings.map(|(_, error)| error.abs()).max().map(Ns::seconds));
     /// The largest distance from the true time among the last readings of the synchronised clocks
+    #[total]
     seconds!("clock.error_final", errors_at(curves, end).map(Ns::abs).max().map(Ns::seconds));
     /// The difference between the fastest and the slowest synchronised clock: mean over time
     seconds!("clock.skew", mean(instants.filter_map(|at| skew_at(curves, at)).map(Ns::seconds)));
     /// The difference between the fastest and the slowest synchronised clock, at their last readings
+    #[total]
     seconds!("clock.skew_final", skew_at(curves, end).map(Ns::seconds));
 
     let claims = || bound::claims(run).filter(|claim| claim.at >= from);
     let estimates = || claims().filter(|claim| claim.is_estimate);
     /// The mean error bound of the time that a poll finds
+    #[total]
     seconds!("clock.bound", mean(estimates().map(|claim| claim.bound.seconds())));
     /// The largest error bound that a node states for its clock, with drift and unfinished slewing
     seconds!("clock.bound_max", claims().map(|claim| claim.bound).max().map(Ns::seconds));

@@ -12,14 +12,14 @@ use quorate::history::{self, HistoryAdapter};
 use quorate::job::Report;
 use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{Finding, LINEARIZABLE, judge_linearizable};
-use quorate::measurements::measured::note_omission;
+use quorate::measurements::measured::add_notes;
 use quorate::measurements::{Measurements, mean, percentile};
 use quorate::run::{CONVERGES, is_refuted, needed_others};
 use quorate::run_view::RunView;
 use quorate_check::{Verdict, counter};
 use quorate_derive::metrics;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::omissions::{Limit, Omission};
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, seconds};
@@ -64,7 +64,7 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     // The replicas agree on what is committed, but each also reads its own increments. Their cost is still to come.
     let read_values: ChunkSet<u64> = run.live().map(|(_, replica)| replica.fast_read_value()).collect();
     for metric in ["convergence.time", "convergence.rounds", "cost.messages", "cost.bytes", "cost.syncs"] {
-        note_omission(report, metric, (read_values.len() > 1).then_some(Omission::Limit(Limit::ReadsDiffer)));
+        add_notes(report, metric, (read_values.len() > 1).then_some(Note::of(NoteKind::ReadsDiffer)));
     }
     let run_seconds = seconds(report.outcome.ended.0).max(f64::MIN_POSITIVE);
     let to_milliseconds = |nanos: f64| nanos / MILLISECOND as f64;

@@ -7,11 +7,11 @@ use super::options::Options;
 use super::{NO_FABRICATION, NO_FORGETTING};
 use crate::newest::Entry;
 use quorate::measurements::mean;
-use quorate::measurements::measured::omitting;
+use quorate::measurements::measured::noting;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate_check::register;
-use quorate_engine::omissions::Omission;
+use quorate_engine::notes::Note;
 use quorate_engine::operation_status::OperationStatus;
 use serde_json::{Value, json};
 
@@ -50,16 +50,16 @@ fn measure(run: &RunView<'_, Node>, report: &Report, spreads: &[&RumorSpread], t
     let total = spreads.len() as u64 * u64::from(run.job.setup.nodes);
     let unheard = total - spreads.iter().map(|spread| spread.heard_by.len() as u64).sum::<u64>();
     let oldest = spreads.iter().filter(|spread| spread.residue(node_count) > 0.0).map(|spread| spread.written_at).min();
-    let omission = oldest.and_then(|oldest| Omission::of_waits(unheard, total, report.outcome.end().since(oldest), Nanos::MAX));
+    let note = oldest.and_then(|oldest| Note::of_waits(unheard, total, report.outcome.end().since(oldest), Nanos::MAX));
     /// share of the nodes that never heard a rumor, averaged over the rumors that were not replaced by newer ones
     #[harm]
     share!("rumor.residue", mean(spreads.iter().map(|spread| spread.residue(node_count))));
     /// messages that carried a rumor, per node and rumor
     number!("rumor.traffic", traffic);
     /// mean number of cycles until a rumor reached its last recipient
-    number!("rumor.t_last", omitting(mean(spreads.iter().map(|spread| spread.last_delay())), omission));
+    number!("rumor.t_last", noting(mean(spreads.iter().map(|spread| spread.last_delay())), note));
     /// mean number of cycles until a node heard a rumor
-    number!("rumor.t_ave", omitting(mean(spreads.iter().map(|spread| spread.mean_delay())), omission));
+    number!("rumor.t_ave", noting(mean(spreads.iter().map(|spread| spread.mean_delay())), note));
 }
 
 impl RumorSpread {

@@ -5,10 +5,10 @@ use super::{Block, ChainMonitor, ChainOptions};
 use crate::common::{BlockFate, CONFIRMATION_TIME, Conditions, confirmation_time};
 use quorate::judge::FALSE_ALARM_RATE;
 use quorate::liveness::UNANSWERED_OPERATIONS;
-use quorate::measurements::measured::note_omission;
+use quorate::measurements::measured::add_notes;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
-use quorate_engine::omissions::{Limit, Omission};
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::outcome::Outcome;
 
 pub(crate) const COMMON_PREFIX: CheckInfo =
@@ -144,6 +144,7 @@ pub(crate) fn measure_chains(
     /// The most blocks that an honest node abandoned at once
     number!("chain.reorganisation_max", chains.monitor.reorganisation_max);
     /// Duration of the run per block of the best chain
+    #[total]
     seconds!("chain.interval", (height > 0).then(|| outcome.end().seconds() / height as f64));
     let honest = chains.monitor.blocks.values().filter(|observed| chains.is_honest(&observed.block));
     let is_recipient = |node: &NodeId| outcome.faults().is_up(*node, Time::NEVER) && !chains.conditions.dishonest.contains(*node);
@@ -159,6 +160,6 @@ pub(crate) fn measure_chains(
 /// A chain grows with or without transactions, so these metrics depend on the duration.
 pub(crate) fn note_empty_blocks(report: &mut Report) {
     for metric in ["cost.messages", "cost.bytes", "cost.syncs", "convergence.time", "convergence.rounds"] {
-        note_omission(report, metric, Some(Omission::Limit(Limit::StateMovesOn)));
+        add_notes(report, metric, Some(Note::of(NoteKind::StateMovesOn)));
     }
 }

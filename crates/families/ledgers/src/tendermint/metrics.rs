@@ -37,6 +37,7 @@ fn measure(run: &Run<'_>, report: &Report, convicted_count: usize) -> MetricSet 
     /// Blocks that an honest validator decided, including empty ones
     count!("tendermint.blocks", block_count);
     /// Mean time between the first decisions of successive blocks
+    #[total]
     seconds!("tendermint.block_interval", block_interval(run, block_count as u32));
     /// Rounds before the deciding one, summed over all blocks
     count!("tendermint.failed_rounds", run.monitor.decisions.values().map(|decision| decision.round).sum::<u32>());

@@ -96,6 +96,7 @@ fn measure(ledger: &Ledger, received_count: u64, wasted_count: u64, clock_wait: 
     /// ids that were reserved or issued but never reached a client, and cannot be reused
     count!("ids.wasted", wasted_count);
     /// total time that nodes waited for their clocks to catch up before issuing ids
+    #[total]
     seconds!("ids.waited", seconds(clock_wait));
     /// share of ids that are lower than an id that an earlier, completed request received
     share!("ids.disorder", ratio(out_of_order_count, received_count));

@@ -11,11 +11,11 @@ use crate::costs::{self, MessageTimelines};
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
 use quorate::dense_map::DenseMap;
-use quorate::measurements::measured::note_omission;
+use quorate::measurements::measured::add_notes;
 use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate_engine::omissions::{Limit, Omission};
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     report.add_metrics(measure(run, report, &takeovers, moved_channel_count, &assigned_by_node, &broadcasts));
     let has_other_gaps = placement.channel_count() > 1 && !takeovers.is_empty();
     for metric in ["leader.recovery", "leader.longest_gap", "leader.total_gap", "failover.leader"] {
-        note_omission(report, metric, has_other_gaps.then_some(Omission::Limit(Limit::OneLeader)));
+        add_notes(report, metric, has_other_gaps.then_some(Note::of(NoteKind::OneLeader)));
     }
     report.set_closed_form(closed_form(run, &takeovers));
     let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });

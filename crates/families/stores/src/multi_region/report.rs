@@ -8,6 +8,7 @@ use super::write_order::{Scope, Write, WriteOrder};
 use crate::client_calls::ClientCall;
 use crate::staleness;
 use crate::sums::{COUNTED_ONCE, Stage, Sums};
+use quorate::judge::Status;
 use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{self, LINEARIZABLE};
 use quorate::machine::Response;
@@ -33,7 +34,7 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
         judge_registers(run, &calls, report)
     }
     report.evidence = run.details_if_requested(|| {
-        let held = |name: &str| report.checks.iter().any(|check| check.name == name && check.verdict == Verdict::Ok);
+        let held = |name: &str| report.checks.has(name, Status::Held);
         json!({
             "architecture": "active_active",
             "writes": { "latency_ms": latency_sec(&calls, true).map(|sec| sec * 1e3), "coordination": run.options.writes != Writes::Local },

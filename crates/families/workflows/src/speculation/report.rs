@@ -64,6 +64,7 @@ fn measure(run: &RunView<'_, Node>, report: &Report) -> Measurements {
     /// Attempts whose work was discarded
     fact_count!("speculation.rollbacks", &report.outcome, "rolled-back");
     /// Time for discarded work and for rollbacks, per finished transaction
+    #[total]
     seconds!("speculation.wasted", (finished > 0).then(|| wasted_sec / finished as f64));
     /// Transactions that live workers had not finished at the end
     count!("speculation.open", run.live().map(|(_, node)| node.worker.open_count()).sum::<usize>());

@@ -1,8 +1,8 @@
 //! How a protocol adds its findings to a report.
 
-use super::{IntoFinding, finding_of, verdict_of};
-use crate::jobs::check_info::CheckInfo;
-use crate::jobs::job::{Check, Report};
+use super::IntoFinding;
+use crate::jobs::check_info::{CheckInfo, CheckKind};
+use crate::jobs::job::Report;
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -12,6 +12,11 @@ use quorate_engine::{ClosedForm, PropertyViolation, Violation};
 pub trait CheckName: Copy {
     /// The name in reports.
     fn check_name(self) -> &'static str;
+
+    /// The kind of the check, if this says so.
+    fn declared_kind(self) -> Option<CheckKind> {
+        None
+    }
 }
 
 impl CheckName for &'static str {
@@ -24,27 +29,29 @@ impl CheckName for CheckInfo {
     fn check_name(self) -> &'static str {
         self.name
     }
+
+    fn declared_kind(self) -> Option<CheckKind> {
+        Some(self.kind)
+    }
 }
 
 impl Report {
     /// Adds the result of a check. It replaces an earlier result, unless that has stronger evidence against the property. Only
     /// [`Report::revise`] and [`Report::excuse`] can withdraw a violation.
     pub fn judge(&mut self, check: impl CheckName, result: impl IntoFinding) {
-        self.keep_graver(check.check_name(), result.into_finding());
+        self.keep_graver(check.check_name(), check.declared_kind(), result.into_finding());
     }
 
-    fn keep_graver(&mut self, check: &'static str, finding: Finding) {
-        if self.finding(check).is_none_or(|earlier| gravity(&earlier) <= gravity(&finding)) {
-            self.overrule(check, finding);
+    fn keep_graver(&mut self, check: &'static str, kind: Option<CheckKind>, finding: Finding) {
+        if self.checks.of(check).is_none_or(|earlier| gravity(earlier) <= gravity(&finding)) {
+            self.store(check, kind, finding);
         }
     }
 
     /// Like [`Report::revise`], with a result that does not depend on the earlier one. Adds the check if the report lacks it.
     #[doc(hidden)]
     pub fn overrule(&mut self, check: impl CheckName, result: impl IntoFinding) {
-        let mut finding = result.into_finding();
-        finding.check = check.check_name();
-        self.store(finding);
+        self.store(check.check_name(), check.declared_kind(), result.into_finding());
     }
 
     /// States how many messages the work of this run should have taken.
@@ -65,7 +72,7 @@ impl Report {
 
     /// The result of a check, if the report has it.
     pub fn finding(&self, check: impl CheckName) -> Option<Finding> {
-        self.checks.iter().find(|listed| listed.name == check.check_name()).map(|check| finding_of(check, &self.outcome))
+        self.checks.of(check.check_name()).cloned()
     }
 
     /// Changes the result of a check, if the report has it.
@@ -84,36 +91,25 @@ impl Report {
 
     /// Like [`Report::excuse`], for all checks so far.
     pub fn excuse_all(&mut self, broken_assumption: Option<impl ToString>) {
-        self.excuse(&self.checks.iter().map(|check| check.name).collect::<Vec<_>>(), broken_assumption);
+        self.excuse(&self.checks.iter().map(|finding| finding.check).collect::<Vec<_>>(), broken_assumption);
     }
 
-    /// Changes every finding, and stores them in the order of the checks.
+    /// Changes every finding.
     pub fn revise_all(&mut self, mut revise: impl FnMut(Finding, &Outcome) -> Finding) {
-        let mut findings = Vec::with_capacity(self.checks.len());
-        for check in &mut self.checks {
-            let before = finding_of(check, &self.outcome);
-            let status = before.status;
-            let mut finding = revise(before, &self.outcome);
-            finding.check = check.name;
-            // A check that the protocol has pushed itself keeps its words.
-            if finding.status != status || finding.is_stated {
-                check.verdict = verdict_of(&finding);
-            }
-            findings.push(finding);
+        for finding in self.checks.iter_mut() {
+            let (check, kind) = (finding.check, finding.kind);
+            *finding = revise(std::mem::take(finding), &self.outcome);
+            finding.check = check;
+            finding.kind = kind;
         }
-        self.outcome.findings = findings;
     }
 
-    fn store(&mut self, mut finding: Finding) {
-        finding.is_stated = true;
-        let check = Check::from(&finding);
-        match self.checks.iter_mut().find(|listed| listed.name == check.name) {
-            Some(listed) => *listed = check,
-            None => self.checks.push(check),
-        }
-        let findings = &mut self.outcome.findings;
-        findings.retain(|other| other.check != finding.check);
-        findings.push(finding);
+    /// Without a `kind`, the check keeps the one that it has.
+    fn store(&mut self, check: &'static str, kind: Option<CheckKind>, mut finding: Finding) {
+        let earlier = || self.checks.of(check).map(|earlier| earlier.kind).filter(|kind| *kind != CheckKind::Unstated);
+        finding.kind = kind.or_else(earlier).unwrap_or_default();
+        finding.check = check;
+        self.checks.set(finding);
     }
 }
 

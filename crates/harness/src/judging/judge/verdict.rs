@@ -1,31 +1,10 @@
 //! Makes findings from the results of checks, and puts them into words.
 
-use crate::jobs::job::Check;
+use crate::jobs::findings::finding_with;
 use quorate_check::Verdict;
 use quorate_check::checks::Judgement;
 use quorate_engine::OpId;
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::outcome::Outcome;
-use std::borrow::Cow;
-
-/// The words around the reason and the evidence of a finding.
-pub struct Wording {
-    pub unpromised: &'static str,
-    pub before_evidence: &'static str,
-    pub held_unpromised: &'static str,
-    pub nothing_seen: &'static str,
-    pub too_short: &'static str,
-    pub at_end: &'static str,
-}
-
-pub const WORDING: Wording = Wording {
-    unpromised: "violated, but not promised because ",
-    before_evidence: ": ",
-    held_unpromised: "held, but not promised because ",
-    nothing_seen: "nothing to judge: ",
-    too_short: "the run is too short: ",
-    at_end: "\nwhen it ended: ",
-};
 
 /// The result of a check in any of the forms that checks return.
 pub trait IntoFinding: Sized {
@@ -60,15 +39,9 @@ impl IntoFinding for Result<(), String> {
     }
 }
 
-/// The variant decides the status, whatever the words.
 impl IntoFinding for Verdict {
     fn into_finding(self) -> Finding {
-        match self {
-            Verdict::Ok => Finding::default(),
-            Verdict::Violation(evidence) => Finding::violated(evidence),
-            Verdict::Unknown(reason) => Finding::undecided(reason),
-            Verdict::NotJudged(reason) => Finding::not_judged(reason),
-        }
+        finding_with(self)
     }
 }
 
@@ -80,53 +53,23 @@ impl IntoFinding for Judgement {
     }
 }
 
-impl From<&Finding> for Check {
-    fn from(finding: &Finding) -> Check {
-        Check { name: finding.check, verdict: verdict_of(finding) }
-    }
-}
-
-/// The verdict that states a finding.
+/// The verdict that states a finding, with its words.
 pub fn verdict_of(finding: &Finding) -> Verdict {
-    let (make, pieces) = pieces_of(finding);
-    make(pieces.concat())
-}
-
-/// The finding behind a check of a report with this outcome.
-pub fn finding_of(check: &Check, outcome: &Outcome) -> Finding {
-    finding_behind(check.name, &check.verdict, &outcome.findings).into_owned()
-}
-
-/// The known finding that the verdict states. A protocol that has pushed a [`Check`] itself has none, and gets a plain one.
-pub fn finding_behind<'f>(check: &'static str, verdict: &Verdict, known: &'f [Finding]) -> Cow<'f, Finding> {
-    if let Some(finding) = known.iter().find(|finding| finding.check == check && states(verdict, finding)) {
-        return Cow::Borrowed(finding);
-    }
-    let mut finding = verdict.clone().into_finding();
-    finding.check = check;
-    Cow::Owned(finding)
-}
-
-/// Whether `verdict_of(finding) == *verdict`. A sweep asks for every row, so this does not allocate.
-fn states(verdict: &Verdict, finding: &Finding) -> bool {
-    let (make, pieces) = pieces_of(finding);
-    // Comparing empty strings is slow on some processors, and most checks hold.
-    let mut pieces = pieces.into_iter().filter(|piece| !piece.is_empty());
-    let is_same_kind = std::mem::discriminant(&make(String::new())) == std::mem::discriminant(verdict);
-    is_same_kind && pieces.try_fold(verdict.evidence(), str::strip_prefix).is_some_and(str::is_empty)
-}
-
-fn pieces_of(finding: &Finding) -> (fn(String) -> Verdict, [&str; 4]) {
     let Finding { status, reason, evidence, .. } = finding;
-    let newline_before = |text: &str| if text.is_empty() { "" } else { "\n" };
+    let lines = |first: &str, second: &str| if second.is_empty() { first.to_string() } else { format!("{first}\n{second}") };
     match status {
-        Status::Held => (|_| Verdict::Ok, [""; 4]),
-        Status::Violated => (Verdict::Violation, ["", evidence, newline_before(reason), reason]),
-        Status::Undecided => (Verdict::Unknown, ["", reason, newline_before(evidence), evidence]),
-        Status::TooShort => (Verdict::Unknown, [WORDING.too_short, reason, WORDING.at_end, evidence]),
-        Status::NothingSeen => (Verdict::NotJudged, [WORDING.nothing_seen, reason, "", ""]),
-        Status::Unpromised => (Verdict::NotJudged, [WORDING.unpromised, reason, WORDING.before_evidence, evidence]),
-        Status::HeldUnpromised => (Verdict::NotJudged, [WORDING.held_unpromised, reason, "", ""]),
-        _ => (Verdict::NotJudged, ["", reason, "", ""]),
+        Status::Held => Verdict::Ok,
+        Status::Violated => Verdict::Violation(lines(evidence, reason)),
+        Status::Undecided => Verdict::Unknown(lines(reason, evidence)),
+        Status::TooShort => Verdict::Unknown(format!("the run is too short: {reason}\nwhen it ended: {evidence}")),
+        Status::NothingSeen => Verdict::NotJudged(format!("nothing to judge: {reason}")),
+        Status::Unpromised => Verdict::NotJudged(format!("violated, but not promised because {reason}: {evidence}")),
+        Status::HeldUnpromised => Verdict::NotJudged(format!("held, but not promised because {reason}")),
+        _ => Verdict::NotJudged(reason.clone()),
     }
+}
+
+/// The words of [`verdict_of`]. They are empty if the check held.
+pub fn describe(finding: &Finding) -> String {
+    verdict_of(finding).evidence().to_string()
 }

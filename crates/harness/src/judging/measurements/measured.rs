@@ -2,17 +2,17 @@
 
 use super::{Measurements, MetricValue, add_measurement};
 use crate::jobs::job::Report;
-use quorate_engine::omissions::Omission;
+use quorate_engine::notes::Note;
 use quorate_engine::outcome::Outcome;
 
 /// No rule of this module adds more to one value.
-const OMISSIONS_MAX: usize = 3;
+const NOTES_MAX: usize = 3;
 
 /// The value of a metric, with what it leaves out. It comes from [`Waits`](super::Waits) or [`Units`](super::Units).
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Measured {
     value: Option<f64>,
-    omissions: [Option<Omission>; OMISSIONS_MAX],
+    notes: [Option<Note>; NOTES_MAX],
 }
 
 impl Measured {
@@ -27,20 +27,20 @@ impl Measured {
         Measured { value: self.value.map(convert), ..self }
     }
 
-    pub(crate) fn and(mut self, omission: Option<Omission>) -> Measured {
-        let free = self.omissions.iter_mut().find(|slot| slot.is_none());
-        *free.expect("a value has room for its omissions") = omission;
+    pub(crate) fn and(mut self, note: Option<Note>) -> Measured {
+        let free = self.notes.iter_mut().find(|slot| slot.is_none());
+        *free.expect("a value has room for its notes") = note;
         self
     }
 }
 
-/// A value with an omission, if there is one.
-pub fn omitting(value: impl MetricValue, omission: Option<Omission>) -> Measured {
-    Measured { value: value.into_value(), omissions: [None; OMISSIONS_MAX] }.and(omission)
+/// A value with a note, if there is one.
+pub fn noting(value: impl MetricValue, note: Option<Note>) -> Measured {
+    Measured { value: value.into_value(), notes: [None; NOTES_MAX] }.and(note)
 }
 
-pub fn omissions_of(measured: Measured) -> impl Iterator<Item = Omission> {
-    measured.omissions.into_iter().flatten()
+pub fn notes_of(measured: Measured) -> impl Iterator<Item = Note> {
+    measured.notes.into_iter().flatten()
 }
 
 /// Like [`Measurements`], but it also takes [`Measured`] values. Pass it to [`Report::add_metrics`].
@@ -48,20 +48,20 @@ pub fn omissions_of(measured: Measured) -> impl Iterator<Item = Omission> {
 pub struct MetricSet {
     /// The names and numbers.
     pub values: Measurements,
-    omissions: Vec<(&'static str, Omission)>,
+    notes: Vec<(&'static str, Note)>,
 }
 
 impl Report {
     /// Adds metrics, and what they leave out.
     pub fn add_metrics(&mut self, metrics: MetricSet) {
         self.metrics.extend(metrics.values);
-        self.outcome.omissions.extend(metrics.omissions);
+        self.outcome.notes.extend(metrics.notes);
     }
 }
 
 /// Says what a metric leaves out that the protocol does not compute itself.
-pub fn note_omission(report: &mut Report, metric: &'static str, omissions: impl IntoIterator<Item = Omission>) {
-    report.outcome.omissions.extend(omissions.into_iter().map(|omission| (metric, omission)));
+pub fn add_notes(report: &mut Report, metric: &'static str, notes: impl IntoIterator<Item = Note>) {
+    report.outcome.notes.extend(notes.into_iter().map(|note| (metric, note)));
 }
 
 /// The value of `fact_count!`.
@@ -94,7 +94,7 @@ impl<V: MetricValue> TakesValue<V> for MetricSet {
 impl TakesValue<Measured> for MetricSet {
     fn take_value(&mut self, name: &'static str, measured: Measured) {
         add_measurement(&mut self.values, name, measured.value);
-        self.omissions.extend(omissions_of(measured).map(|omission| (name, omission)));
+        self.notes.extend(notes_of(measured).map(|note| (name, note)));
     }
 }
 
@@ -122,6 +122,6 @@ impl TakesGroup<Measurements> for MetricSet {
 impl TakesGroup<MetricSet> for MetricSet {
     fn take_group(&mut self, group: MetricSet) {
         self.values.extend(group.values);
-        self.omissions.extend(group.omissions);
+        self.notes.extend(group.notes);
     }
 }

@@ -1,9 +1,9 @@
 //! A ratio divides by units of work, and says how many of them were not completed.
 
-use super::measured::{Measured, omitting};
+use super::measured::{Measured, noting};
 use super::{MetricValue, count_sent, ratio};
 use quorate_engine::MessagePurpose;
-use quorate_engine::omissions::{Omission, ShareKind};
+use quorate_engine::notes::{Note, NoteKind};
 use quorate_engine::outcome::Outcome;
 
 /// The units of work of a run, such as its transactions. Work that was refused had no effect, and is no unit.
@@ -44,7 +44,7 @@ impl Units {
 
     /// Any other value that rests on these units.
     pub fn qualify(self, value: impl MetricValue) -> Measured {
-        omitting(value, Omission::of_share(ShareKind::UndoneWork, self.undone, self.count()))
+        noting(value, Note::of_share(NoteKind::UndoneWork, self.undone, self.count()))
     }
 }
 
@@ -54,5 +54,5 @@ pub fn without_repairs(cost: Measured, counted: u64, outcome: &Outcome) -> Measu
         return cost;
     }
     let repairs = count_sent(&outcome.ledger, MessagePurpose::Retry) + count_sent(&outcome.ledger, MessagePurpose::Recovery);
-    cost.and(Omission::of_share(ShareKind::Repairs, repairs, counted + repairs))
+    cost.and(Note::of_share(NoteKind::Repairs, repairs, counted + repairs))
 }

@@ -1,8 +1,8 @@
 //! A time is a statistic of a set of waits, some of which the end of the run may have cut off.
 
-use super::measured::{Measured, omitting};
+use super::measured::{Measured, noting};
 use super::{MetricValue, Units, mean, percentile};
-use quorate_engine::omissions::Omission;
+use quorate_engine::notes::Note;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, seconds};
 
@@ -74,14 +74,14 @@ impl Waits {
         if oldest > self.longest_finished() {
             self.qualify(oldest.map(seconds))
         } else {
-            omitting(self.longest_finished().map(seconds), None)
+            noting(self.longest_finished().map(seconds), None)
         }
     }
 
     /// Any other value that rests on the finished waits.
     pub fn qualify(&self, value: impl MetricValue) -> Measured {
         let total = self.finished.len() as u64 + self.unfinished_count;
-        omitting(value, Omission::of_waits(self.unfinished_count, total, self.oldest, self.longest_finished().unwrap_or(0)))
+        noting(value, Note::of_waits(self.unfinished_count, total, self.oldest, self.longest_finished().unwrap_or(0)))
     }
 
     /// Each wait as a unit of work. The unfinished ones are undone.
@@ -109,13 +109,13 @@ mod tests {
 
     #[test]
     fn only_many_or_old_unfinished_waits_are_worth_a_remark() {
-        let unfinished = |count, total, oldest| Some(Omission::UnfinishedWaits { count, total, oldest: Some(oldest) });
-        assert_eq!(waits(0, &[]).mean(), omitting(None::<f64>, None));
-        assert_eq!(waits(0, &[5]).mean(), omitting(None::<f64>, unfinished(1, 1, 5_000_000)));
-        assert_eq!(waits(20, &[1_000]).mean(), omitting(1.0, None));
-        assert_eq!(waits(19, &[1_000]).percentile(99), omitting(1.0, unfinished(1, 20, SECOND)));
-        assert_eq!(waits(99, &[2_000]).longest(), omitting(1.0, unfinished(1, 100, 2 * SECOND)));
-        assert_eq!(waits(99, &[2_000]).longest_so_far(), omitting(2.0, unfinished(1, 100, 2 * SECOND)));
-        assert_eq!(waits(1, &[500]).longest_so_far(), omitting(1.0, None));
+        let unfinished = |count, total, oldest| Some(Note::unfinished_waits(count, total, Some(oldest)));
+        assert_eq!(waits(0, &[]).mean(), noting(None::<f64>, None));
+        assert_eq!(waits(0, &[5]).mean(), noting(None::<f64>, unfinished(1, 1, 5_000_000)));
+        assert_eq!(waits(20, &[1_000]).mean(), noting(1.0, None));
+        assert_eq!(waits(19, &[1_000]).percentile(99), noting(1.0, unfinished(1, 20, SECOND)));
+        assert_eq!(waits(99, &[2_000]).longest(), noting(1.0, unfinished(1, 100, 2 * SECOND)));
+        assert_eq!(waits(99, &[2_000]).longest_so_far(), noting(2.0, unfinished(1, 100, 2 * SECOND)));
+        assert_eq!(waits(1, &[500]).longest_so_far(), noting(1.0, None));
     }
 }

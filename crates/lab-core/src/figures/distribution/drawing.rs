@@ -9,7 +9,7 @@ use crate::figures::labels::{capitalise, unit_label};
 use crate::figures::{Chart, Group, format_seed_count, is_overloaded, legend_entry, list_places, scale_for};
 use quorate_check::wording::join_with_and;
 use quorate_figure::{Axis, Basis, Caption, Curve, Mark, Plot, Scale, Unit};
-use quorate_run::run::Unanswered;
+use quorate_run::value::Unanswered;
 use quorate_scenario::numbers::{count_with_noun, format_count};
 
 /// Values that differ by more than this factor get a logarithmic axis.

@@ -5,8 +5,9 @@ mod sample;
 mod variable;
 
 use super::{Chart, Group, OVERLOADED_METRIC};
-use quorate_run::measure::{Estimate, Measure, RunRow};
+use quorate_run::estimate::{Estimate, Measure};
 use quorate_run::run::RunReport;
+use quorate_run::value::RunRow;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::plan::Plan;

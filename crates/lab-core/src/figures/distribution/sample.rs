@@ -4,9 +4,8 @@ use super::variable::Reading;
 use quorate_engine::time::{SECOND, seconds};
 use quorate_figure::Point;
 use quorate_scenario::metrics::Unit;
-use quorate_scenario::reading::Reading as RunReading;
 use quorate_scenario::statistics::{
-    BoundMet, Interval, Latencies, MergedLatencies, Quantile, Support, error_bar, quantile_interval, sorted,
+    BoundMet, End, Interval, Latencies, MergedLatencies, Quantile, Support, error_bar, quantile_interval, sorted,
 };
 use std::borrow::Cow;
 
@@ -56,9 +55,8 @@ pub(super) struct Pooled {
 impl Sample {
     pub(super) fn add(&mut self, reading: Reading, keeps_runs_apart: bool) {
         match reading {
-            Reading::OfRun(RunReading::Number(value)) => self.of_runs.push(value),
-            Reading::OfRun(RunReading::Never(_)) => self.of_runs.push(f64::INFINITY),
-            Reading::OfRun(RunReading::Undefined | RunReading::NoTime) => self.undefined_count += 1,
+            Reading::OfRun(Some(value)) => self.of_runs.push(value),
+            Reading::OfRun(None) => self.undefined_count += 1,
             Reading::WithinRun(values) => self.within_runs.push(values),
             Reading::Absent => {}
         }
@@ -104,7 +102,7 @@ impl Sample {
                 continue;
             };
             let interval = match of_runs.is_empty() {
-                true => error_bar(self.interval_within_runs(quantile, step.value, unit), Support::NonNegative),
+                true => error_bar(self.interval_within_runs(quantile, unit), Support::NonNegative),
                 false => error_bar(quantile_interval(&of_runs, quantile, CONFIDENCE), Support::Real),
             };
             points.push(Point::new(quantile.to_f64(), step.value).with_interval(interval));
@@ -112,14 +110,18 @@ impl Sample {
         (points, missing)
     }
 
-    /// The interval with which an expectation would judge `value` as a bound on the quantile.
-    fn interval_within_runs(&self, quantile: Quantile, value: f64, unit: Unit) -> Interval {
+    /// The interval with which an expectation would judge the quantile.
+    fn interval_within_runs(&self, quantile: Quantile, unit: Unit) -> Interval {
         // The histograms report in seconds whatever they hold.
         let in_unit = |end: f64| if unit == Unit::Seconds { end } else { libm::round(end * SECOND as f64) };
-        let runs = Vec::from_iter(self.within_runs.iter().map(|run| Latencies::against_bound(Cow::Borrowed(run), value)));
-        let runs = runs.iter().map(|run| Cow::Borrowed(&**run));
-        let Interval { low, high } = MergedLatencies::of(runs.clone()).interval(runs, quantile, CONFIDENCE);
-        Interval { low: in_unit(low), high: in_unit(high) }
+        let interval_at = |end: End| {
+            let runs = Vec::from_iter(self.within_runs.iter().map(|run| Latencies::at(Cow::Borrowed(run), end)));
+            let runs = runs.iter().map(|run| Cow::Borrowed(&**run));
+            MergedLatencies::of(runs.clone()).interval(runs, quantile, CONFIDENCE)
+        };
+        let low = interval_at(End::Low);
+        let high = if self.within_runs.iter().all(Latencies::is_exact) { low } else { interval_at(End::High) };
+        Interval { low: in_unit(low.low), high: in_unit(high.high) }
     }
 }
 
@@ -146,7 +148,6 @@ impl Pooled {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use RunReading::{Never, NoTime, Number, Undefined};
     use quorate_engine::random::mix;
     use quorate_scenario::statistics::Unserved;
 
@@ -159,7 +160,7 @@ mod tests {
 
     #[test]
     fn unfinished_runs_keep_the_curve_below_the_top_and_undefined_ones_do_not() {
-        let readings = [Number(3.0), Never(None), NoTime, Number(1.0), Undefined, Never(Some(2.0))].map(Reading::OfRun);
+        let readings = [Some(3.0), Some(f64::INFINITY), None, Some(1.0), None, Some(f64::INFINITY)].map(Reading::OfRun);
         assert_eq!(corners(readings, 5.0), [(1.0, 0.0), (1.0, 0.25), (3.0, 0.5), (5.0, 0.5)]);
     }
 
@@ -174,7 +175,7 @@ mod tests {
     fn a_thinned_curve_is_within_a_thousandth_of_the_exact_one() {
         // A third of the values are equal.
         let values = Vec::from_iter((0..9_000).map(|run| if run % 3 == 0 { 500.5 } else { (mix(run, 1) % 100_000) as f64 }));
-        let corners = corners(values.iter().map(|value| Reading::OfRun(Number(*value))), 0.0);
+        let corners = corners(values.iter().map(|value| Reading::OfRun(Some(*value))), 0.0);
         assert!(corners.len() <= STEPS_MAX + 2);
         for at in (0..200).map(|step| 500.5 * f64::from(step)) {
             let exact = values.iter().filter(|value| **value <= at).count() as f64 / 9_000.0;

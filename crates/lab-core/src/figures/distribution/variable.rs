@@ -2,14 +2,14 @@
 
 use crate::figures::labels::{capitalise, counted_per_second, expression_label, metric_label};
 use quorate_engine::event_queries::{EventSource, Query};
-use quorate_run::measure::{Measure, RunRow};
+use quorate_run::estimate::Measure;
 use quorate_run::run::RunReport;
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::{Aggregate, ClaimBuilder, Place, Statistic};
-use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::{Meaning, Unit};
 use quorate_scenario::monitoring::check_inputs;
 use quorate_scenario::plan::distribution::{Distribution, DistributionSource, Individuals};
 use quorate_scenario::plan::{Plan, PlanScope};
-use quorate_scenario::reading::Reading as RunReading;
 use quorate_scenario::statistics::Latencies;
 
 pub(in crate::figures) const NO_STATISTIC: &str = "a distribution shows the value of each run; name a metric without a statistic";
@@ -51,7 +51,8 @@ pub(super) enum Meter {
 /// What one run adds to a distribution.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reading {
-    OfRun(RunReading),
+    /// An unfinished run is infinite.
+    OfRun(Option<f64>),
     WithinRun(Latencies),
     Absent,
 }
@@ -61,7 +62,9 @@ impl Meter {
     /// Fails if the run cannot tell the values.
     pub(super) fn read(&self, report: &RunReport<'_>, row: Option<&RunRow>) -> Result<Reading, String> {
         Ok(match self {
-            Meter::OfRun(measure) => Reading::OfRun(measure.read(row.expect("a figure over runs has their rows"))),
+            Meter::OfRun(measure) => {
+                Reading::OfRun(measure.read(row.expect("a figure over runs has their rows")).and_then(|value| value.listed))
+            }
             Meter::WithinRun(distribution) => Reading::WithinRun(report.distribution(distribution)?),
             Meter::Absent => Reading::Absent,
         })
@@ -91,16 +94,16 @@ impl Variable {
             return Err(NO_STATISTIC.to_string());
         }
         check_inputs(plan, &formula.inputs())?;
-        let unit = ClaimBuilder::new(names).metric(&formula).map_err(|error| error.describe(text))?.unit;
+        let metric = ClaimBuilder::new(names).metric(&formula).map_err(|error| error.describe(text))?;
         plan.add_inputs_of(&formula);
-        let measure = Measure::new(Aggregate::Statistic(Statistic::Mean), formula, Some(plan.protocol.0));
-        Ok((Variable::of_runs(text, unit), Meter::OfRun(Box::new(measure))))
+        let measure = Measure::new(Aggregate::Statistic(Statistic::Mean), formula);
+        Ok((Variable::of_runs(text, metric.unit, metric.meaning), Meter::OfRun(Box::new(measure))))
     }
 
-    pub(in crate::figures) fn of_runs(text: &str, unit: Unit) -> Variable {
+    pub(in crate::figures) fn of_runs(text: &str, unit: Unit, meaning: Meaning) -> Variable {
         let quantity = if text.contains(['(', ' ']) { expression_label(text) } else { metric_label(text) };
         let words = Words::new("run", &quantity, "runs with at most this value", "unfinished", &capitalise(&quantity));
-        Variable { text: text.to_string(), legend: quantity, unit, per_second: counted_per_second(text), words }
+        Variable { text: text.to_string(), legend: quantity, unit, per_second: counted_per_second(meaning), words }
     }
 
     /// The latency of all operations.

@@ -14,8 +14,9 @@ use crate::sweep::{Manifest, PointVerdict};
 use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
 use quorate_figure::{Chart, Plot};
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::estimate::Estimate;
 use quorate_run::report::grid::Footnotes;
+use quorate_run::value::MARK;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{Expectation, Subject};
 use quorate_scenario::metrics::Unit;
@@ -243,7 +244,7 @@ impl SweepChart {
         let (mut unfinished, mut footnotes) = (Vec::new(), Footnotes::default());
         for (shown, estimates) in self.y.iter().chain(&self.x).zip(&values.estimates) {
             let name = if values.estimates.len() > 1 { shown.heading() } else { String::new() };
-            for (estimate, point) in estimates.iter().zip(self.points()).filter(|(estimate, _)| estimate.reading().is_never()) {
+            for (estimate, point) in estimates.iter().zip(self.points()).filter(|(estimate, _)| estimate.is_unfinished()) {
                 let place = describe_point(&self.manifest.axes, *point);
                 unfinished.push(format!("{name} {} at {place}", estimate.text()).trim_start().to_string());
             }
@@ -265,7 +266,7 @@ impl SweepChart {
         let mut note = describe_omissions(&places.collect::<Vec<_>>());
         let refused = self.points().iter().zip(&values.refused).filter_map(|(point, percent)| Some((point, (*percent)?)));
         if let Some((point, percent)) = refused.max_by(|one, other| one.1.total_cmp(&other.1))
-            && self.y.iter().chain(&self.x).any(|shown| shown.latency_metric().is_some())
+            && self.y.iter().chain(&self.x).any(|shown| shown.latency_scope().is_some())
         {
             note += &format!("Latency includes refusals: up to {percent} %, at {}. ", place(point));
         }

@@ -15,5 +15,5 @@ pub fn stored_variable(source: SweepSource<'_>, text: &str) -> Result<(Variable,
     if !measure.is_statistic() || measure.statistic != Statistic::Mean || measure.counts_failures() {
         return Err(format!("--y {text}: {NO_STATISTIC}"));
     }
-    Ok((Variable::of_runs(text, measure.unit()), measure))
+    Ok((Variable::of_runs(text, measure.unit(), measure.meaning()), measure))
 }

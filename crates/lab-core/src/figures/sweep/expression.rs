@@ -1,11 +1,11 @@
 //! A measure that is computed from the stored rows of a sweep, such as `messages.total / nodes`.
 
 use super::keys::{Amount, amounts};
-use crate::sweep::Manifest;
+use crate::sweep::{Column, Manifest};
 use quorate_harness::hosted::intern;
-use quorate_run::measure::{Measure, Refusal, StoredNames};
+use quorate_run::estimate::{Measure, Refusal, StoredNames};
 use quorate_scenario::expect::{MetricRef, dimension_of, dimension_per_second};
-use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::{Meaning, Unit};
 use quorate_scenario::plan::Plan;
 
 /// Returns the scenario at a point of a sweep, if it is at hand.
@@ -40,13 +40,19 @@ fn numeric_keys(manifest: &Manifest) -> Vec<Key> {
 
 impl Expression {
     pub(super) fn parse(manifest: &Manifest, text: &str, plan_at: PlanAt<'_>) -> Result<Expression, Refusal> {
-        let (mut names, keys) =
-            (StoredNames::new(manifest.columns.iter().map(|column| (column.name.as_str(), column.unit))), numeric_keys(manifest));
+        let (mut names, keys) = (StoredNames::new(manifest.columns.iter().map(Column::metric).collect()), numeric_keys(manifest));
         for Key { name, values, .. } in &keys {
             let unit =
                 [Unit::Seconds, Unit::Bytes].into_iter().find(|unit| values[0].unit == (*unit).into()).unwrap_or(Unit::Count);
             let dimension = if values[0].is_per_second { dimension_per_second(unit) } else { dimension_of(unit) };
-            names.keys.push((MetricRef::metric(name, unit), dimension));
+            names.keys.push((
+                MetricRef::new(
+                    name,
+                    unit,
+                    Meaning { is_signed: values.iter().any(|amount| amount.value < 0.0), ..Meaning::PLAIN },
+                ),
+                dimension,
+            ));
         }
         let measures = match names.parse(text, None) {
             Ok(measure) if !names.needs_plan(&measure) => vec![Some(measure)],

@@ -9,9 +9,10 @@ use super::verdicts::culprits;
 use crate::figures::{format_seed_count, labels};
 use crate::sweep::{PointVerdict, missing_evidence_note};
 use quorate_engine::collections::{ChunkSet, CompactSort};
-use quorate_run::measure::{Estimate, MARK};
+use quorate_run::estimate::Estimate;
 use quorate_run::report::latex::{Column, Document, Tabular, Text};
-use quorate_run::run::Unanswered;
+use quorate_run::value::MARK;
+use quorate_run::value::Unanswered;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::time_unit;
@@ -127,7 +128,7 @@ fn marks(PointTable { overloaded, unanswered, refused, verdicts, .. }: &PointTab
 
 /// Typesets the values in one unit, which suits their median, each followed by its interval.
 fn measure_column(shown: &Shown, estimates: &[Estimate]) -> Column {
-    let number_of = |estimate: &Estimate| estimate.reading().number().or(estimate.coverage.exceeded);
+    let number_of = |estimate: &Estimate| estimate.number().or(estimate.coverage.exceeded);
     let magnitudes = estimates.iter().filter_map(number_of).map(f64::abs);
     let mut magnitudes: Vec<f64> = magnitudes.filter(|value| value.is_finite() && *value > 0.0).collect();
     magnitudes.compact_sort_by(f64::total_cmp);

@@ -4,9 +4,9 @@ use super::expression::{Expression, PlanAt};
 use crate::figures::labels;
 use crate::sweep::point_measures::{FAILED, PointMeasures};
 use crate::sweep::{Column, Manifest};
-use quorate_run::measure::{Estimate, Measure, Refusal, Statistics};
+use quorate_run::estimate::{Estimate, Measure, Refusal, Statistics};
 use quorate_scenario::expect::{Aggregate, MetricRef, Statistic};
-use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::{Meaning, Unit};
 use quorate_scenario::statistics::{MeanMethod, Quantile, Support, share_interval};
 
 /// A statistic of one metric of a sweep, with what the caller needs to summarise it.
@@ -41,7 +41,7 @@ impl SweepMeasure {
     pub(super) fn parse(manifest: &Manifest, text: &str, plan_at: PlanAt<'_>) -> Result<SweepMeasure, Refusal> {
         let (text, failed) = (text.trim(), manifest.columns.len());
         let mut with_failed = manifest.clone();
-        with_failed.columns.push(Column { name: FAILED.to_string(), unit: Unit::Ratio });
+        with_failed.columns.push(Column::plain(FAILED, Unit::Ratio));
         let expression = Expression::parse(&with_failed, text, plan_at)?;
         let (measure, statistic) = (expression.measure(), expression.measure().statistic());
         let is_stored = |metric: &MetricRef| {
@@ -58,7 +58,7 @@ impl SweepMeasure {
                     matches!(statistic, Statistic::Min | Statistic::Max) && text.contains('(') && !is_plain_extreme;
                 let is_named_whole = has_inner_extreme || matches!(measure.aggregate, Aggregate::Share | Aggregate::Combined);
                 let name = if is_named_whole { text } else { &measure.formula.text };
-                let manifest = Manifest { columns: vec![Column { name: name.to_string(), unit: measure.unit }], ..with_failed };
+                let manifest = Manifest { columns: vec![Column::plain(name, measure.unit)], ..with_failed };
                 Ok(SweepMeasure { manifest, column: None, statistic, is_named_whole, expression: Some(expression) })
             }
         }
@@ -74,7 +74,7 @@ impl SweepMeasure {
     }
 
     fn at(&self, point: u64) -> Measure {
-        let of_metric = |name: &str| Measure::of_metric(self.statistic, &MetricRef::stored(name, self.unit()), None);
+        let of_metric = |name: &str| Measure::of_metric(self.statistic, &MetricRef::stored(name, self.unit(), self.meaning()));
         match &self.expression {
             // No run has a metric without a name.
             Some(expression) => expression.measure_at(point).cloned().unwrap_or_else(|| of_metric("")),
@@ -132,6 +132,11 @@ impl SweepMeasure {
 
     pub(super) fn unit(&self) -> Unit {
         self.manifest.columns.first().map_or(Unit::Ratio, |column| column.unit)
+    }
+
+    /// That of the column. An expression has a plain one.
+    pub(super) fn meaning(&self) -> Meaning {
+        self.manifest.columns.first().map_or(Meaning::PLAIN, |column| column.meaning)
     }
 
     pub(super) fn statistic_name(&self) -> String {

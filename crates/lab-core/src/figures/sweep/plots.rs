@@ -9,10 +9,9 @@ use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
 use crate::sweep::PointVerdict;
 use quorate_figure::{Axis, Basis, Bound, Caption, Curve, Mark, NEUTRAL, Plot, Point, Scale};
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::metrics::Unit;
-use quorate_scenario::reading::Reading;
 
 /// Times that differ by more than this factor may get a logarithmic axis.
 const LINEAR_RATIO_MAX: f64 = 12.0;
@@ -142,10 +141,9 @@ impl Drawing<'_> {
         if self.is_for_csv {
             return Some((estimate.of_all_runs().value.filter(|value| value.is_finite())?, estimate.error_bar()));
         }
-        let position = match estimate.reading() {
-            Reading::Number(number) => (number, estimate.error_bar()),
-            Reading::Never(Some(exceeded)) => (exceeded, Some((exceeded, f64::INFINITY))),
-            Reading::Never(None) | Reading::Undefined | Reading::NoTime => return None,
+        let position = match estimate.number() {
+            Some(number) => (number, estimate.error_bar()),
+            None => estimate.exceeds().map(|exceeded| (exceeded, Some((exceeded, f64::INFINITY))))?,
         };
         position.0.is_finite().then_some(position)
     }
@@ -153,10 +151,10 @@ impl Drawing<'_> {
     fn basis(&self, measure: usize, index: usize) -> Basis {
         let (estimate, mut basis) = (&self.y[measure][index], Basis::default());
         let axis = measured_axis(&self.chart.y[measure], None);
-        basis.label.extend(estimate.reading().is_never().then(|| estimate.value_text(|value| axis.format_value(value))));
+        basis.label.extend(estimate.is_unfinished().then(|| estimate.value_text(|value| axis.format_value(value))));
         basis.label += self.x.map(|x| x[index].mark()).filter(|mark| !mark.is_empty()).unwrap_or(estimate.mark());
         (basis.runs, basis.cells, basis.caveats) = (estimate.coverage.runs, estimate.csv_fields(), Some(estimate.notes()));
-        basis.is_infinite = estimate.reading().is_never();
+        basis.is_infinite = estimate.is_unfinished();
         basis
     }
 
@@ -204,7 +202,7 @@ impl Drawing<'_> {
             plot.y.scale = scale_near_saturation(&plot);
         }
         // The arrow of an unfinished value needs room above it.
-        let unfinished = group.iter().flat_map(|index| &self.y[*index]).filter(|estimate| estimate.reading().is_never());
+        let unfinished = group.iter().flat_map(|index| &self.y[*index]).filter(|estimate| estimate.is_unfinished());
         plot.y.included_values.extend(unfinished.filter_map(|estimate| Some(estimate.coverage.exceeded? * 1.1)));
         plot
     }

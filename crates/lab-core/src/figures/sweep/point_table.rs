@@ -7,14 +7,14 @@ use super::unlike::may_change_protocol;
 use super::verdicts::culprits;
 use crate::sweep::print::place_of;
 use crate::sweep::{Manifest, PointVerdict, missing_evidence_note};
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_run::report::grid::{Footnotes, Grid};
 use quorate_run::report::json::number_json;
-use quorate_run::run::Unanswered;
 use quorate_run::run::reservations::STARTS_AT_REPLICA;
+use quorate_run::value::Unanswered;
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::metrics::Unit;
-use quorate_scenario::metrics::headlines::{Twin, twin_of};
+use quorate_scenario::metrics::{self, Twin};
 use serde_json::{Map, Value, json};
 
 /// With more footnotes, those of all points are pooled.
@@ -175,10 +175,12 @@ impl PointTable {
         if shown.metric() == Some("spread()") && may_compare_protocols && !self.is_default {
             notes.push(format!("spread() {STARTS_AT_REPLICA}."));
         }
-        for metric in shown.inputs() {
+        for metric in shown.inputs().iter().filter(|_| shown.metric().is_some()).map(|metric| &*metric.name) {
             let is_measured = |twin: &Twin| self.manifest.columns.iter().any(|column| column.name == twin.headline);
             let is_shown = |twin: &Twin| self.shown_columns().iter().any(|(other, _)| other.metric() == Some(twin.headline));
-            let twin = twin_of(metric).filter(|twin| is_measured(twin) && !(self.is_default && is_shown(twin)));
+            let twin = metrics::shared(metric)
+                .and_then(|metric| metric.twin)
+                .filter(|twin| is_measured(twin) && !(self.is_default && is_shown(twin)));
             notes.extend(twin.map(|twin| twin.describe(metric) + "."));
         }
 

@@ -3,11 +3,10 @@
 
 use super::measure::{SweepMeasure, statistic_name};
 use crate::figures::labels;
-use crate::sweep::Manifest;
 use crate::sweep::point_measures::FAILED;
-use quorate_run::run::Unanswered;
+use crate::sweep::{Column, Manifest};
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
-use quorate_scenario::metrics::{Trait, Unit};
+use quorate_scenario::metrics::Unit;
 use quorate_scenario::statistics::{LatencyScope, Quantile};
 
 #[derive(Clone, PartialEq, Debug)]
@@ -44,48 +43,38 @@ impl Shown {
 
     /// What is counted, if the values are per second.
     pub(super) fn per_second(&self) -> Option<&'static str> {
-        match self {
+        let meaning = match self {
             Shown::Measure(measure) if measure.expression.is_some() => return measure.parsed()?.period().map(|_| ""),
-            Shown::Expectation(expectation)
-                if self.unit() != Unit::Ratio && expectation.reading().is_some_and(MetricRef::is_derived) =>
-            {
-                return expectation.reading()?.is_per_second().then_some("");
-            }
-            _ => {}
-        }
-        self.metric().filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes)).and_then(labels::counted_per_second)
+            Shown::Measure(measure) => measure.meaning(),
+            Shown::Expectation(expectation) => expectation.reading()?.meaning,
+        };
+        labels::counted_per_second(meaning).filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes))
     }
 
-    /// The metrics that the value is made of.
-    pub(super) fn inputs(&self) -> Vec<&str> {
+    /// The metrics that the value is made of. A share of the runs has those of its condition.
+    pub(super) fn inputs(&self) -> Vec<MetricRef> {
         match self {
-            Shown::Measure(measure) if measure.parsed().is_some() => {
-                measure.parsed().into_iter().flat_map(|parsed| &parsed.inputs).map(|input| &*input.name).collect()
-            }
-            _ => self.metric().into_iter().collect(),
+            Shown::Measure(measure) if let Some(parsed) = measure.parsed() => parsed.sources.clone(),
+            Shown::Measure(measure) => measure.manifest.columns.iter().map(Column::metric).collect(),
+            Shown::Expectation(expectation) => match comparison(expectation).map(|claim| &claim.subject) {
+                Some(Subject::Operations(_, scope)) => vec![MetricRef::of_latency(*scope)],
+                _ => expectation.claim.inputs(),
+            },
         }
     }
 
     pub(super) fn has_bytes(&self) -> bool {
-        let inputs = match self {
-            Shown::Expectation(expectation) => expectation.claim.inputs(),
-            Shown::Measure(measure) => measure.parsed().map_or_else(Vec::new, |parsed| parsed.inputs.clone()),
-        };
-        self.unit() == Unit::Bytes || inputs.iter().any(|input| input.unit == Unit::Bytes)
+        self.unit() == Unit::Bytes || self.inputs().iter().any(|input| input.unit == Unit::Bytes)
     }
 
     pub(super) fn is_cost(&self) -> bool {
-        self.inputs().into_iter().any(|metric| Trait::Cost.is_of(metric))
+        self.metric().is_some() && self.inputs().iter().any(|input| input.meaning.kind.is_cost())
     }
 
-    /// The metric, if it times only the operations that were answered.
-    pub(super) fn latency_metric(&self) -> Option<&str> {
-        if let Shown::Measure(measure) = self
-            && let Some(parsed) = measure.parsed()
-        {
-            return parsed.metric_names().into_iter().find(|metric| Unanswered::affects(metric));
-        }
-        self.metric().filter(|metric| Unanswered::affects(metric))
+    /// Set if the value times only the operations that were answered.
+    pub(super) fn latency_scope(&self) -> Option<LatencyScope> {
+        self.metric()?;
+        self.inputs().iter().find_map(|input| input.meaning.latency_scope())
     }
 
     /// The level of the intervals, in per cent.

@@ -4,7 +4,7 @@ use super::expression::PlanAt;
 use super::measure::{SweepMeasure, without_spaces};
 use super::shown::{Shown, find_expectation, subject_text};
 use crate::sweep::Manifest;
-use quorate_run::measure::Refusal;
+use quorate_run::estimate::Refusal;
 use quorate_scenario::arithmetic::list::split_list;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::{
@@ -106,7 +106,8 @@ impl<'a> SweepSource<'a> {
             Some((Aggregate::EventRate, per_hour)) => Subject::Statistic(Statistic::Mean, per_hour.clone()),
             _ => return Ok(Shown::Measure(Box::new(measure))),
         };
-        let claim = Claim::Compare(Comparison { subject, comparator: Comparator::AtMost, bound: f64::MAX, confidence: None });
+        let bound = if subject.pooled().is_some() { f64::INFINITY } else { f64::MAX };
+        let claim = Claim::Compare(Comparison { subject, comparator: Comparator::AtMost, bound, confidence: None });
         Ok(Shown::Expectation(Expectation { name: text.to_string(), text: text.to_string(), claim }))
     }
 

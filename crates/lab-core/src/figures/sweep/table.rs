@@ -8,7 +8,7 @@ use super::unlike;
 use super::values::Values;
 use crate::sweep::{Manifest, PointVerdict};
 use quorate_engine::collections::CompactSort;
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::metrics::LOAD_OPERATIONS_MIN;
 use quorate_scenario::metrics::headlines::{COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50};
@@ -93,7 +93,7 @@ impl SweepTable {
             order.retain(|index| self.is_bounded(&measures[*index].0));
             of_protocols.retain(|(shown, _)| order.iter().all(|index| measures[*index].0.label() != shown.label()));
         }
-        if measures.iter().all(|(shown, _)| shown.latency_metric().is_none()) {
+        if measures.iter().all(|(shown, _)| shown.latency_scope().is_none()) {
             unanswered.clear();
         }
         let (verdicts, unlike_notes) = (verdicts.to_vec(), self.unlike_notes.clone());

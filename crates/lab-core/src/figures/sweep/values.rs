@@ -4,9 +4,10 @@ use super::measure::{Read, SweepMeasure, share_of_runs};
 use super::shown::{Shown, comparison};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded};
 use crate::sweep::{Manifest, PointVerdict};
-use quorate_run::measure::{Concern, Estimate, Statistics, Unanswered};
-use quorate_run::run::refused_percent;
-use quorate_scenario::statistics::{LatencyScope, Support};
+use quorate_run::estimate::{Estimate, Statistics};
+use quorate_run::value::refused_percent;
+use quorate_run::value::{Concern, Unanswered};
+use quorate_scenario::statistics::Support;
 
 /// Each list has an entry for every point.
 pub(super) struct Values {
@@ -28,7 +29,7 @@ impl Values {
         verdicts: &[PointVerdict],
         read: Read<'_, E>,
     ) -> Result<Values, E> {
-        let scope = shown.iter().find_map(|shown| shown.latency_metric()).map(LatencyScope::of_metric);
+        let scope = shown.iter().find_map(|shown| shown.latency_scope());
         let mut names = vec![OVERLOADED_METRIC, "ops.ok", "ops.refused"];
         names.extend(scope.into_iter().flat_map(Unanswered::metrics_of).filter(|name| !["ops.ok", "ops.refused"].contains(name)));
         let counters: Vec<SweepMeasure> = names.iter().filter_map(|name| SweepMeasure::of_column(manifest, name)).collect();
@@ -37,7 +38,7 @@ impl Values {
         let counts: Vec<(&SweepMeasure, Vec<Estimate>)> = counters.iter().zip(&mut lists).collect();
         let total = |name: &str, point: usize| {
             let estimate = counts.iter().find(|(counter, _)| counter.metric() == name).and_then(|(_, list)| list.get(point));
-            estimate.map_or(0.0, |estimate| estimate.reading().number().unwrap_or(0.0) * estimate.statistics.count as f64)
+            estimate.map_or(0.0, |estimate| estimate.number().unwrap_or(0.0) * estimate.statistics.count as f64)
         };
         let estimates_of = |shown: &&Shown| {
             let nothing = Estimate::of(Statistics::default(), shown.unit(), Support::Real);

@@ -1,7 +1,8 @@
 //! Shows verdicts in the figure of a sweep: marks the points that did not hold, and counts them in the note.
 
-use crate::sweep::{Finding, PointVerdict, not_applied_note};
+use crate::sweep::{PointVerdict, not_applied_note};
 use quorate_figure::{Curve, Mark, NEUTRAL, Point};
+use quorate_run::judge::ExpectationResult;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
 
@@ -9,7 +10,7 @@ use quorate_scenario::expect::VerdictStatus;
 const MARK_KINDS_MAX: usize = 4;
 
 /// The expectations and checks that decide the verdict on a point.
-pub(super) fn culprits(point: &PointVerdict) -> impl Iterator<Item = &Finding> {
+pub(super) fn culprits(point: &PointVerdict) -> impl Iterator<Item = &ExpectationResult> {
     point.findings.iter().filter(|finding| finding.verdict.standing == point.verdict)
 }
 

@@ -14,9 +14,9 @@ use quorate_engine::message::MessagePurpose;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration, seconds};
-use quorate_run::measure::RunRow;
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
+use quorate_run::value::RunRow;
 use quorate_scenario::plan::Plan;
 
 /// One metric name for each of the [`TRAFFIC_CLASSES`].

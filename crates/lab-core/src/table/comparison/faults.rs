@@ -12,12 +12,13 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::workload::Access;
 use quorate_harness::job::ClientOperation;
+use quorate_harness::judge::verdict_of;
 use quorate_harness::registry::Protocol;
-use quorate_run::measure::RunRow;
-use quorate_run::run::sides::{Reachability, Sides};
 use quorate_run::run::wanted::WantedMetrics;
 use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use quorate_run::value::RunRow;
 use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::analysis::sides::{Reachability, Sides};
 use quorate_scenario::plan::Plan;
 
 /// The levels of availability, from best to worst: all operations succeed, some succeed, all are refused, or none succeeds and
@@ -143,7 +144,7 @@ fn check_holds(report: &RunReport<'_>, name: &str) -> Option<bool> {
         Verdict::Violation(_) => Some(false),
         Verdict::Unknown(_) | Verdict::NotJudged(_) => None,
     };
-    report.checks.iter().find(|check| check.name == name).and_then(|check| decide(&check.verdict)).or_else(|| {
+    report.checks.of(name).and_then(|finding| decide(&verdict_of(finding))).or_else(|| {
         let history = report.history.as_ref().filter(|history| !history.operations.is_empty())?;
         let check = find_check(name).filter(|check| check.models.contains(&history.model))?;
         decide(&(check.judge)(history, &mut Budget::new(CHECK_STEPS_MAX, CHECK_BYTES_MAX)).verdict)

@@ -14,7 +14,7 @@ use crate::table::plan::Margin;
 use crate::table::report::{provenance_cell, skipped_cell};
 use crate::table::{Basis, Cell, CellVerdict, RowReport, TablePlan, TableReport};
 use quorate_engine::collections::ChunkMap;
-use quorate_run::measure::RunRow;
+use quorate_run::value::RunRow;
 use quorate_scenario::arithmetic::NameResolver;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::numbers::count_with_noun;

@@ -2,7 +2,7 @@
 
 use super::verdict_name;
 use crate::table::{Cell, CellSetting, TableReport};
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_run::report::grid::{Grid, finite_cell};
 use quorate_scenario::metrics::unit_name;
 
@@ -32,7 +32,7 @@ impl TableReport {
 
 /// The fields of a cell after the names of its table, row and column.
 fn cell_fields(cell: &Cell) -> [String; 12] {
-    let infinite = cell.estimate.as_ref().filter(|estimate| estimate.reading().is_never()).map(Estimate::csv_value);
+    let infinite = cell.estimate.as_ref().filter(|estimate| estimate.is_unfinished()).map(Estimate::csv_value);
     let provenance = cell.provenance.as_ref();
     [
         finite_cell(cell.claimed.as_ref().map(|(value, _)| *value)),

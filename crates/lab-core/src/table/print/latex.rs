@@ -36,7 +36,7 @@ impl TableReport {
             values(self.claimed_heading(), |text| text.claimed),
             values("closed form", |text| text.closed_form),
             values("measured", |text| text.measured),
-            Column::new("95 % interval", true, lines.iter().map(|(_, row, cell)| interval_text(row, cell))),
+            Column::new("95 % interval", true, lines.iter().map(|(_, _, cell)| interval_text(cell))),
             Column::new("verdict", false, lines.iter().map(|(.., cell)| Text::plain(verdict_name(cell)))),
         ];
         columns.retain(|column| !column.is_empty());
@@ -79,8 +79,8 @@ impl TableReport {
 }
 
 /// Typesets the interval in the unit of the measured value.
-fn interval_text(row: &RowReport, cell: &Cell) -> Text {
-    let Some((low, high)) = row.error_bar(cell) else { return Text::default() };
+fn interval_text(cell: &Cell) -> Text {
+    let Some((low, high)) = cell.error_bar() else { return Text::default() };
     let unit = DisplayUnit::of(cell);
     let ends = [low, high].map(|end| unit.scaled(end));
     let [low, high] = ends.map(|end| end.is_finite().then(|| super::format_number(end, super::interval_places(ends))));

@@ -2,8 +2,8 @@
 
 use super::{CellText, verdict_name};
 use crate::table::TableReport;
-use quorate_run::measure::MARK;
 use quorate_run::report::grid::Grid;
+use quorate_run::value::MARK;
 use quorate_scenario::escape;
 
 impl TableReport {

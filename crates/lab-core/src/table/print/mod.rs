@@ -10,7 +10,7 @@ mod museum;
 mod text;
 
 use super::Cell;
-use quorate_run::measure::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::{format_interval, time_unit};
 use quorate_scenario::statistics::Interval;

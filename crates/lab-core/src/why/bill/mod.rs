@@ -17,9 +17,9 @@ use quorate_engine::trace::TracedOperation;
 use quorate_engine::wait_causes::Delay;
 use quorate_engine::waits::WaitGraph;
 use quorate_engine::{Nanos, NodeId};
-use quorate_run::measure::CaveatKind;
 use quorate_run::run::RunFailure;
 use quorate_run::run::logged::{LoggedRun, record_whole_seed};
+use quorate_run::value::NoteKind;
 use quorate_scenario::plan::Plan;
 use std::cmp::Reverse;
 use waits::{Wait, list_waits};
@@ -59,7 +59,7 @@ struct Total {
 impl<'p> BilledRun<'p> {
     /// Names the options that made work wait, which a path shows only as a wait for other work.
     pub fn limits(&self) -> Vec<String> {
-        self.run.caveats.only(CaveatKind::LimitedByOption).lines()
+        self.run.caveats.only(NoteKind::LimitedByOption).lines()
     }
 
     /// `plan` must have drawn the values of this seed.

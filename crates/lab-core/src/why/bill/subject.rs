@@ -2,11 +2,11 @@
 
 use quorate_engine::OpId;
 use quorate_engine::event_queries::Query;
-use quorate_run::run::Unanswered;
 use quorate_scenario::events::EventStatistic;
 use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::metrics::headlines::{CATCHUP_TIME, PROPAGATION_MAX, PROPAGATION_P50};
+use quorate_scenario::metrics::{Kind, Statistic};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{LatencyScope, Quantile};
 use std::str::FromStr;
@@ -108,7 +108,7 @@ impl BillSubject {
             };
             return Some(BillSubject::new(Source::Events(measure.name, Box::new(measure.query)), part));
         }
-        let operations = |part| BillSubject::new(Source::Operations(LatencyScope::of_metric(&metric.name)), part);
+        let operations = |part| BillSubject::new(Source::Operations(metric.meaning.scope), part);
         let headline = |name, part| BillSubject::new(Source::Headline(name), part);
         Some(match &*metric.name {
             // Probes see a program's state, but not the step that changed it.
@@ -118,12 +118,13 @@ impl BillSubject {
             CATCHUP_TIME => headline(CATCHUP_TIME, Part::Slowest),
             "convergence.time" | "convergence.rounds" => BillSubject::convergence(ConvergenceStart::Update),
             "convergence.after_heal" => BillSubject::convergence(ConvergenceStart::Repair),
-            "op.latency" | "window.latency" => operations(Part::All),
-            "op.latency_p50" | "window.latency_p50" => operations(Part::At(Quantile::P50)),
-            "op.latency_p90" | "window.latency_p90" => operations(Part::At(Quantile::P90)),
-            "op.latency_p99" | "window.latency_p99" => operations(Part::At(Quantile::P99)),
-            "op.latency_max" | "window.latency_max" => operations(Part::Slowest),
-            name if metric.unit == Unit::Seconds && Unanswered::affects_in(Some(plan.protocol.0), name) => {
+            _ if metric.meaning.kind == Kind::Latency => operations(match metric.meaning.statistic {
+                Statistic::Quantile(quantile) => Part::At(quantile),
+                Statistic::Max => Part::Slowest,
+                Statistic::Min => Part::Fastest,
+                Statistic::Mean | Statistic::StandardDeviation => Part::All,
+            }),
+            _ if metric.unit == Unit::Seconds && metric.meaning.kind == Kind::OfAnswers => {
                 BillSubject { replaced_metric: Some(metric.name.clone()), ..operations(Part::All) }
             }
             _ => return None,

@@ -4,9 +4,13 @@
 mod monitoring;
 mod single_run;
 
-use crate::measure::{Estimate, RunRow};
-use crate::run::judgement::Finding;
-use crate::run::{CheckSummary, OperationLatencies, Overloaded, RunSummary};
+use crate::estimate::Estimate;
+use crate::judge::CheckSummary;
+use crate::judge::ExpectationResult;
+use crate::run::{OperationLatencies, RunSummary};
+use crate::value::Overloaded;
+use crate::value::RunRow;
+use quorate_harness::judge::verdict_of;
 use quorate_scenario::expect::NotApplied;
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::plan::Plan;
@@ -21,7 +25,7 @@ pub const SCHEMA: u32 = 1;
 impl RunRow {
     pub fn to_json(&self, plan: &Plan) -> Value {
         let checks: Map<String, Value> =
-            self.checks.iter().map(|(name, verdict)| (name.to_string(), verdict.name().into())).collect();
+            self.checks.iter().map(|finding| (finding.check.to_string(), verdict_of(finding).name().into())).collect();
         let mut run = json!({ "seed": self.seed,
                     "digest": self.digest.to_string(),
                     "verdict": self.verdict.name(),
@@ -33,9 +37,9 @@ impl RunRow {
     }
 }
 
-impl Finding {
+impl ExpectationResult {
     pub fn to_json(&self, first_seed: u64) -> Value {
-        let Finding { expectation, verdict, estimate, .. } = self;
+        let ExpectationResult { expectation, verdict, estimate, .. } = self;
         json!({
             "name": expectation.name,
             "text": expectation.text,
@@ -54,7 +58,7 @@ impl Finding {
 impl RunSummary<'_> {
     pub fn to_json(&self) -> Value {
         let plan = self.plan;
-        let expectation_json = |finding: &Finding| {
+        let expectation_json = |finding: &ExpectationResult| {
             let mut entry = finding.to_json(self.first_seed);
             entry["verdict"] = finding.verdict.status_name().into();
             entry
@@ -89,6 +93,7 @@ impl RunSummary<'_> {
         self.part_tables().add_to_json(&mut report);
         report["workload"] = crate::report::workload::workload_json(plan).into();
         crate::report::data_files::add_to_json(plan, &mut report);
+        crate::stored::declarations::add_to_report(plan, &mut report);
         self.add_notes_to_json(&mut report);
         report
     }
@@ -159,7 +164,9 @@ fn summary_json(summary: &Summary) -> Value {
 /// Maps metric names to values. `counts` holds the filtered counts, such as `messages(kind = append)`. Whole counts and
 /// sizes are written without a decimal point.
 fn metrics_json(plan: &Plan, metrics: &[(&'static str, Option<f64>)], counts: &[(Arc<str>, Option<f64>)]) -> Map<String, Value> {
-    let units = metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.slices.iter().map(|count| count.unit));
+    let units = metrics::for_protocol(plan.protocol.0)
+        .map(|metric| Unit::of_metric(metric))
+        .chain(plan.slices.iter().map(|count| count.unit));
     let metrics = metrics.iter().map(|(name, value)| (*name, *value));
     let measured = metrics.chain(counts.iter().map(|(name, value)| (&**name, *value)));
     let to_entry = |(unit, (name, value)): (Unit, (&str, Option<f64>))| {

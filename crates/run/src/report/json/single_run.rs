@@ -2,12 +2,12 @@
 
 use super::monitoring::monitoring_json;
 use super::{SCHEMA, into_map, metrics_json};
+use crate::report::access::summarise_latencies;
 use crate::report::access::{self, OperationCounts};
 use crate::report::diagnoses::account_json;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::operations_over_time::OperationsOverTime;
-use crate::run::sides::{Period, Requests, Side, Sides};
-use crate::run::{Diagnosis, RunReport, summarise_latencies};
+use crate::run::{Diagnosis, RunReport};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::{ScheduledFault, TargetSelector};
@@ -17,10 +17,12 @@ use quorate_engine::link::{DropCause, LinkClass};
 use quorate_engine::outcome::{ClockBound, FaultRecord, OperationOutcome, Outcome};
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::Access;
-use quorate_harness::job::Check;
 use quorate_harness::judge::Finding;
+use quorate_harness::judge::verdict_of;
 use quorate_scenario::draw::DrawnValue;
 use quorate_scenario::expect::NotApplied;
+use quorate_scenario::metrics::analysis::operations::message_delays;
+use quorate_scenario::metrics::analysis::sides::{Period, Requests, Side, Sides};
 use quorate_scenario::plan::Plan;
 use serde_json::{Map, Value, json};
 
@@ -47,7 +49,7 @@ impl RunReport<'_> {
             "expectations": plan.expectations.iter().zip(&self.expectations).map(|(it, result)| {
                 json!({ "name": it.name, "text": it.text, "verdict": result.status_name(), "observed": result.observed })
             }).collect::<Value>(),
-            "checks": self.checks.iter().zip(self.findings()).map(|(check, finding)| check_json(check, &finding)).collect::<Vec<_>>(),
+            "checks": self.checks.iter().map(check_json).collect::<Vec<_>>(),
             "judged_checks": self.judged_check_count(),
             "obstacle": outcome.faults().obstacle().map(|obstacle| obstacle.to_string()),
             "metrics": metrics_json(plan, &self.metrics, &self.slices),
@@ -81,16 +83,18 @@ impl RunReport<'_> {
         }
         report["workload"] = crate::report::workload::workload_json(plan).into();
         crate::report::data_files::add_to_json(plan, &mut report);
+        crate::stored::declarations::add_to_report(plan, &mut report);
         self.row().notes.add_to_json(&mut report);
         report
     }
 }
 
-fn check_json(check: &Check, finding: &Finding) -> Value {
+fn check_json(finding: &Finding) -> Value {
+    let verdict = verdict_of(finding);
     json!({
-        "name": check.name,
-        "verdict": check.verdict.name(),
-        "evidence": check.verdict.evidence(),
+        "name": finding.check,
+        "verdict": verdict.name(),
+        "evidence": verdict.evidence(),
         "status": finding.status.name(),
         "reason": finding.reason,
         "cases": finding.cases,
@@ -226,7 +230,7 @@ fn coverage_json(update: &UpdateCoverage) -> Value {
 
 fn operations_json(plan: &Plan, outcome: &Outcome) -> Value {
     let sum = |field: fn(&OperationOutcome) -> u64| outcome.operations.iter().map(field).sum::<u64>();
-    let delays_max = crate::run::message_delays(plan, outcome).max();
+    let delays_max = message_delays(plan.protocol.0, outcome).max();
     let mut entry = into_map(operation_counts_json(&outcome.operations));
     entry.extend(into_map(json!({
         "attempts": sum(|operation| u64::from(operation.attempts)),

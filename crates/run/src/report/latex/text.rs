@@ -1,6 +1,6 @@
 //! Turns text and numbers into LaTeX that pdfLaTeX accepts with any font encoding and no package, and estimates their width.
 
-use crate::measure::MARK;
+use crate::value::MARK;
 use quorate_scenario::escape::is_hidden;
 
 /// The letters beyond ASCII that LaTeX can compose in its default font encoding.

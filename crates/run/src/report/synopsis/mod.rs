@@ -5,16 +5,15 @@ mod course;
 mod progress;
 
 pub use course::describe_world;
+use quorate_harness::check_info::CheckKind;
 
 use crate::run::RunReport;
 use quorate_engine::abridge::abridge;
-use quorate_engine::actions::costs::is_cost_name;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::expect::checks::SHARED;
 
 const EVIDENCE_CHARS_MAX: usize = 160;
 
@@ -65,7 +64,7 @@ pub struct Synopsis {
 
 impl Synopsis {
     pub fn of(run: &RunReport<'_>) -> Synopsis {
-        let findings = Vec::from_iter(run.findings());
+        let findings = run.checks.to_vec();
         let (progress, ending) = progress::describe(run, &findings);
         let sentences =
             [("Run", Some(course::describe_run(run))), ("Clients", course::describe_answers(run)), ("Ending", ending)];
@@ -86,7 +85,7 @@ pub struct ViolationPlace {
 
 /// The place of each violated check, beginning with the one that the sentence on safety names.
 pub fn violation_places(run: &RunReport<'_>) -> Vec<ViolationPlace> {
-    let mut findings = Vec::from_iter(run.findings().filter(|finding| finding.status == Status::Violated));
+    let mut findings = Vec::from_iter(run.checks.violations().cloned());
     findings.compact_sort_by_key(|finding| (!is_about_safety(finding), finding.check == CONVERGES.name));
     let place = |finding: &Finding| ViolationPlace {
         check: finding.check,
@@ -108,12 +107,12 @@ fn are_all_failures_excused(run: &RunReport<'_>, findings: &[Finding]) -> bool {
 fn is_about_progress(finding: &Finding) -> bool {
     finding.is_liveness
         || finding.status == Status::TooShort
-        || SHARED.iter().any(|check| check.name == finding.check)
+        || finding.kind == CheckKind::Progress
         || finding.check == CONVERGES.name && finding.status == Status::Undecided
 }
 
 fn is_about_safety(finding: &Finding) -> bool {
-    !is_about_progress(finding) && !is_cost_name(finding.check)
+    !is_about_progress(finding) && finding.kind != CheckKind::Cost
 }
 
 fn describe_safety(run: &RunReport<'_>, findings: &[Finding]) -> Statement {

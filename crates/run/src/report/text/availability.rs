@@ -3,9 +3,9 @@
 use crate::report::access::OperationCounts;
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::Part;
-use crate::run::sides::{Period, Requests, Side, Sides};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::format_duration;
+use quorate_scenario::metrics::analysis::sides::{Period, Requests, Side, Sides};
 use quorate_scenario::numbers::{count_with_noun, format_count, format_nanos, list_counts};
 
 const PERIODS_MAX: usize = 6;

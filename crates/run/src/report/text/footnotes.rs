@@ -1,9 +1,9 @@
 //! Marks the values of one run that leave something out, and explains the marks.
 
-use crate::measure::MARK;
 use crate::report::grid::Footnotes;
 use crate::run::RunReport;
-use quorate_scenario::omissions::note_on;
+use crate::value::MARK;
+use crate::value::note_on;
 use std::sync::Arc;
 
 /// The notes on the marked metrics.
@@ -12,7 +12,7 @@ pub(super) struct Marks(Vec<(Arc<str>, String)>);
 
 impl Marks {
     pub(super) fn of_run(run: &RunReport<'_>) -> Marks {
-        Marks(run.value_notes().omissions.into_iter().map(|(name, omission)| (name, note_on(omission))).collect())
+        Marks(run.notes.notes.iter().filter_map(|entry| Some((entry.metric()?.clone(), note_on(entry.note)))).collect())
     }
 
     fn remarks(&self, metric: &str) -> impl Iterator<Item = &String> {

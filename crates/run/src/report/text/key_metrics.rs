@@ -2,14 +2,15 @@
 //! metrics that are informative for this run.
 
 use crate::report::parts::PartTables;
+use crate::run::{RunReport, RunSummary};
 use quorate_engine::fault::ScheduledFault;
 use quorate_harness::job::ClientOperation;
 use quorate_scenario::expect::MetricRef;
+use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics::headlines::{
-    self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
+    CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50,
 };
-use quorate_scenario::metrics::naming::{follows_window, suffix_of_statistic};
-use quorate_scenario::metrics::{COMMON, LEADERS, Trait, Unit};
+use quorate_scenario::metrics::{self, Kind, Metric, Prominence, Quantile, Statistic, Unit, general_metrics, own_metrics};
 use quorate_scenario::numbers;
 use quorate_scenario::plan::Plan;
 
@@ -73,9 +74,9 @@ pub(super) fn key_metrics(
         expectations.iter().filter_map(|expectation| expectation.claim.metric()).filter(|metric| !metric.is_derived()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.protocol.starts_programs);
+    let declared_metrics = own_metrics(plan.protocol.0).iter().filter(|_| !plan.protocol.starts_programs);
     let declared_metrics = declared_metrics
-        .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
+        .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(parts, metric));
     let mut protocol_metrics: Vec<KeyMetric> =
         declared_metrics.filter_map(|metric| informative_metric(metric.name, Unit::of_metric(metric))).collect();
     let (mut unreferenced_counts, mut unreferenced_means) = (0, 0);
@@ -105,9 +106,10 @@ pub(super) fn key_metrics(
     let is_unstable = common == CommonMetrics::Headlines && unexplained_leader_changes(plan, &value_of).is_some();
     let by_importance = is_unstable.then_some(&LEADER_CHANGES).into_iter().chain(&candidates).filter_map(|name| {
         let metric =
-            COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
+            metrics::find(plan.protocol.0, name).filter(|_| plan.protocol.metrics.iter().all(|own| own.name != *name))?;
         Some((*name, Unit::of_metric(metric)))
     });
+    let is_headline = |name: &str| metrics::is_headline(plan.protocol.0, name);
     let mut common_metrics: Vec<KeyMetric> = Vec::new();
     for (name, unit) in referenced_common.chain(by_importance) {
         // Skip metrics with equal values, which are often redundant: with a single operation, all latency percentiles are equal.
@@ -144,11 +146,9 @@ pub(super) fn is_covered(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) ->
 
 /// Whether a metric is a statistic of an observed quantity that the short report can do without. The mean and the 99th percentile
 /// suffice, and the table of the protocol's parts says more than values that pool them.
-fn is_minor_statistic(plan: &Plan, parts: &PartTables<'_>, name: &str) -> bool {
-    match suffix_of_statistic(plan.protocol.metrics, name) {
-        Some("" | "_p99") => parts.has_own_parts(),
-        suffix => suffix.is_some(),
-    }
+fn is_minor_statistic(parts: &PartTables<'_>, metric: &Metric) -> bool {
+    let suffices = [Statistic::Mean, Statistic::Quantile(Quantile::P99)].contains(&metric.meaning.statistic);
+    metric.is_observed && (!suffices || parts.has_own_parts())
 }
 
 /// Whether an expectation names the metric, which may have the name of a part appended.
@@ -176,7 +176,8 @@ pub(super) fn harm_fact(
     // Replicas that send no messages do not try to share their updates.
     let applies =
         |name: &str| name != "updates.lost" || plan.protocol.is_opaque || describe("messages.total", Unit::Count).is_some();
-    let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm && applies(metric.name));
+    let harms =
+        own_metrics(plan.protocol.0).iter().chain(general_metrics()).filter(|metric| metric.is_harm && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
         // `describe` has the details.
@@ -195,7 +196,7 @@ fn lowercase_start(text: &str) -> String {
 pub(super) fn twin_fact(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Option<(&'static str, String)> {
     let inputs = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
     let mut differing = inputs.filter_map(|input| {
-        let twin = headlines::twin_of(&input.name).filter(|twin| twin.is_comparable)?;
+        let twin = metrics::find(plan.protocol.0, &input.name)?.twin.filter(|twin| twin.is_comparable)?;
         let (value, better) = (value_of(&input.name)?, value_of(twin.headline)?);
         let shown = numbers::format_value(better, input.unit);
         (value > TWIN_FACTOR_MIN * better || better > TWIN_FACTOR_MIN * value)
@@ -220,9 +221,8 @@ pub(super) fn shown_measures(plan: &Plan) -> impl Iterator<Item = &MetricRef> {
     all_measures(plan).take(MEASURES_MAX)
 }
 
-/// Lists them. `text_of` gives the value of one.
-pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<String>) -> Option<(&'static str, String)> {
-    let describe = |metric: &MetricRef| format!("{} {}", metric.name, text_of(metric).as_deref().unwrap_or("has no value"));
+/// Lists them. `describe` gives the label and the value of one.
+pub(super) fn measures_fact(plan: &Plan, describe: impl Fn(&MetricRef) -> String) -> Option<(&'static str, String)> {
     let mut items: Vec<String> = all_measures(plan).map(describe).collect();
     if items.len() > MEASURES_MAX {
         let further = items.split_off(MEASURES_MAX).len();
@@ -233,18 +233,39 @@ pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<
 
 /// The metrics that [`harm_fact`] does not list.
 pub(super) fn without_harm(plan: &Plan, metrics: &[KeyMetric]) -> Vec<KeyMetric> {
-    let is_harm = |name: &str| plan.protocol.metrics.iter().chain(COMMON).any(|metric| metric.name == name && metric.is_harm);
+    let is_harm = |name: &str| {
+        own_metrics(plan.protocol.0).iter().chain(general_metrics()).any(|metric| metric.name == name && metric.is_harm)
+    };
     metrics.iter().filter(|metric| !is_harm(&metric.name)).cloned().collect()
 }
 
 /// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
 /// metrics.
-pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
+pub(super) fn is_unused_feature(metric: &Metric, value: Option<f64>) -> bool {
     match value {
-        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
-        None => {
-            Trait::Minor.is_of(metric) || Trait::MinorIfMissing.is_of(metric) || is_headline(metric) || follows_window(metric)
-        }
-        Some(value) => value == 0.0 && Trait::Minor.is_of(metric),
+        None => metric.prominence != Prominence::Always,
+        Some(value) => value == 0.0 && metric.prominence == Prominence::IfNotZero,
+    }
+}
+
+/// The label of a row with the listed number of a metric. If that leaves out operations which a bound counts, it is another value.
+fn label_of(name: &str, lists_only_answers: bool) -> String {
+    if lists_only_answers { format!("{name} of answers") } else { name.to_string() }
+}
+
+/// Whether the metric only repeats another one for the reads or the writes.
+pub(super) fn is_by_access(metric: &Metric) -> bool {
+    metric.meaning.access.is_some() && metric.meaning.kind == Kind::Operations
+}
+
+impl RunReport<'_> {
+    pub(super) fn label_of(&self, name: &str) -> String {
+        label_of(name, self.notes.lists_only_answers(name, self.metric(name)))
+    }
+}
+
+impl RunSummary<'_> {
+    pub(super) fn label_of(&self, name: &str) -> String {
+        label_of(name, self.of_answers.contains(name))
     }
 }

@@ -19,7 +19,9 @@ pub mod window;
 
 pub use key_metrics::KeyMetric;
 pub use layout::Style;
+use quorate_scenario::expect::judge::describe_check;
 pub use quorate_scenario::numbers::format_value;
+use std::borrow::Cow;
 pub use summary::Overview;
 pub(crate) use summary::describe_tested;
 pub use summary::{describe_protocol, paragraph_with_label};
@@ -30,7 +32,7 @@ use quorate_engine::time::format_duration;
 use quorate_harness::judge::Finding;
 use quorate_harness::options::{OptionValue, table_keys};
 use quorate_scenario::escape::{escape_hidden, one_line};
-use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied, VerdictStatus, describe_unjudged};
+use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied, VerdictStatus};
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::plan::Plan;
 
@@ -123,7 +125,7 @@ pub fn describe_setting(plan: &Plan, seed: Option<u64>) -> String {
 struct CheckResult<'a> {
     name: &'static str,
     status: VerdictStatus,
-    evidence: &'a str,
+    evidence: Cow<'a, str>,
     /// Whether the check was evaluated in at least one run.
     is_judged: bool,
 }
@@ -202,8 +204,8 @@ fn describe_shown(expectation: &Expectation, verdict: &ExpectationVerdict) -> St
     format!("{} is over many seeds; this one has {shown}", one_line(expectation.text.trim()))
 }
 
-fn unjudged_line(finding: &Finding, text: &str) -> String {
-    marked_line(UNJUDGED_MARK.to_string(), finding.check, &describe_unjudged(finding, text))
+fn unjudged_line(finding: &Finding) -> String {
+    marked_line(UNJUDGED_MARK.to_string(), finding.check, &describe_check(finding))
 }
 
 fn not_applied_lines(plan: &Plan) -> impl Iterator<Item = String> {

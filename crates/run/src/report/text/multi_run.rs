@@ -1,19 +1,22 @@
 //! Renders the full text report for several runs.
 
+use super::key_metrics::is_by_access;
 use super::key_metrics::is_unused_feature;
 use super::layout::{Style, paragraph};
 use super::{
     CheckResult, describe_causes, describe_held, describe_held_counts, headline, not_applied_lines, replay_line, scenario_lines,
     unjudged_line, verdict_line, verdict_section, window,
 };
-use crate::measure::{Concern, Distribution, MARK};
+use crate::estimate::Distribution;
+use crate::judge::CheckSummary;
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, RunSummary};
+use crate::run::RunSummary;
+use crate::value::{Concern, MARK};
 use quorate_engine::collections::CompactSort;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
-use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::Meaning;
 use quorate_scenario::metrics::{self, Unit};
 use quorate_scenario::numbers::{self, count_with_noun, format_count};
 use quorate_scenario::statistics::{Interval, MeanMethod, Summary};
@@ -53,7 +56,8 @@ impl RunSummary<'_> {
 
     /// The mark of a metric that only the caveats of the runs concern.
     pub(super) fn mark(&self, metric: &str) -> &'static str {
-        if self.caveats.concerning(Concern::of_metrics([metric].into_iter())).is_empty() { "" } else { MARK }
+        let meaning = self.plan.metric(metric).map_or(Meaning::PLAIN, |metric| metric.meaning);
+        if self.caveats.concerning(Concern::of_metrics([meaning].into_iter())).is_empty() { "" } else { MARK }
     }
 
     /// Names the scenario and the seed range for the headline.
@@ -77,7 +81,7 @@ impl RunSummary<'_> {
         let checks = self.checks.iter().map(|CheckSummary { name, standing, evidence, not_judged, .. }| CheckResult {
             name,
             status: *standing,
-            evidence,
+            evidence: evidence.into(),
             is_judged: *not_judged < self.seeds,
         });
         checks.collect()
@@ -90,7 +94,7 @@ impl RunSummary<'_> {
         });
         let checks = self.checks.iter().map(|check| {
             if check.not_judged == self.seeds {
-                unjudged_line(&check.unjudged, &check.evidence)
+                unjudged_line(&check.unjudged)
             } else {
                 verdict_line(style, check.standing, check.name, &self.describe_check(check))
             }
@@ -135,21 +139,20 @@ impl RunSummary<'_> {
         let mut row_of = |name: &str, summary: &Option<Summary>, unit: Unit| {
             if let Some(distribution) = self.distribution_of(name) {
                 remarks.push(format!("{MARK} {name}: {}", distribution.remark()));
-                return Some(qualified_row(distribution));
+                return Some(qualified_row(self.label_of(name), distribution));
             }
             match summary.map(|summary| self.seeds - summary.count) {
                 Some(0) => {}
                 missing => missing_notes.push(format!("{name} ({})", missing.map_or("all".to_string(), format_count))),
             }
-            summary.as_ref().map(|summary| metric_row(name, summary, unit, self.mark(name)))
+            summary.as_ref().map(|summary| metric_row(&self.label_of(name), summary, unit, self.mark(name)))
         };
         let mut all: Vec<_> = metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics).collect();
-        all.compact_sort_by_key(|(metric, _)| !is_headline(metric.name));
+        all.compact_sort_by_key(|(metric, _)| !metric.is_headline());
         for (metric, (name, summary)) in all {
-            let is_redundant =
-                !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) || window::is_redundant(self.plan, name);
-            let is_unused = is_unused_feature(name, summary.map(|summary| summary.max))
-                && !(is_headline(name) && self.distribution_of(name).is_some());
+            let is_redundant = !has_reads_and_writes && is_by_access(metric) || window::is_redundant(self.plan, metric);
+            let is_unused = is_unused_feature(metric, summary.map(|summary| summary.max))
+                && !(metric.is_headline() && self.distribution_of(name).is_some());
             if !is_redundant && !is_unused {
                 rows.extend(row_of(name, summary, Unit::of_metric(metric)));
             }
@@ -191,7 +194,7 @@ fn metric_row(name: &str, summary: &Summary, unit: Unit, mark: &str) -> Vec<Stri
     vec![name.to_string(), mean + mark, margin_text(summary.mean, summary.ci95, summary.method, unit), p50, p90, p99]
 }
 
-fn qualified_row(Distribution { name, mean, ranks: [_, p50, p90, p99, _] }: &Distribution) -> Vec<String> {
+fn qualified_row(name: String, Distribution { mean, ranks: [_, p50, p90, p99, _], .. }: &Distribution) -> Vec<String> {
     let statistics = mean.statistics;
     let interval = statistics.interval.unwrap_or(Interval::UNBOUNDED);
     let margin = margin_text(statistics.value.unwrap_or(f64::NAN), interval, statistics.method, mean.unit);

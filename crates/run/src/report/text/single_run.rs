@@ -1,6 +1,7 @@
 //! Renders the full text report for a single run.
 
 use super::footnotes::Marks;
+use super::key_metrics::is_by_access;
 use super::key_metrics::is_unused_feature;
 use super::layout::{Style, heading, paragraph};
 use super::{
@@ -8,27 +9,27 @@ use super::{
     faults, headline, marked_line, monitoring, not_applied_lines, replay_line, scenario_lines, unjudged_line, verdict_line,
     verdict_section, window,
 };
-use crate::measure::MARK;
+use crate::report::access::summarise_latencies;
 use crate::report::access::{self, OperationCounts};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
 use crate::report::synopsis::Synopsis;
-use crate::run::measure::has_unreported_updates;
-use crate::run::sides::Sides;
-use crate::run::{RunReport, is_required, status_of_check, summarise_latencies};
-use quorate_check::Verdict;
+use crate::run::RunReport;
+use crate::value::MARK;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::operation_status::OperationStatus;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::Access;
-use quorate_harness::job::Check;
 use quorate_harness::judge::Status;
+use quorate_harness::judge::describe;
 use quorate_scenario::escape::one_line;
-use quorate_scenario::expect::checks::has_status;
 use quorate_scenario::expect::{RunResults, VerdictStatus};
-use quorate_scenario::metrics::headlines::is_headline;
-use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::metrics::analysis::operations::message_delays;
+use quorate_scenario::metrics::analysis::sides::Sides;
+use quorate_scenario::metrics::general::convergence::is_required;
+use quorate_scenario::metrics::general::rest::has_unreported_updates;
+use quorate_scenario::metrics::{self, Metric, Unit};
 use quorate_scenario::numbers::{self, count_with_noun, format_count, format_nanos};
 use serde_json::Value;
 
@@ -104,9 +105,11 @@ impl RunReport<'_> {
     }
 
     pub(super) fn check_results(&self) -> Vec<CheckResult<'_>> {
-        let checks = self.checks.iter().map(|Check { name, verdict }| {
-            let is_judged = !matches!(verdict, Verdict::NotJudged(_));
-            CheckResult { name, status: status_of_check(verdict), evidence: verdict.evidence(), is_judged }
+        let checks = self.checks.iter().map(|finding| CheckResult {
+            name: finding.check,
+            status: VerdictStatus::of_finding(finding),
+            evidence: describe(finding).into(),
+            is_judged: finding.status.is_judged(),
         });
         checks.collect()
     }
@@ -130,13 +133,17 @@ impl RunReport<'_> {
             let rounds = convergence.rounds.map(|rounds| count_with_noun(rounds, "round"));
             let rounds = rounds.map_or_else(String::new, |rounds| format!(" ({rounds} of {})", format_duration(round_length)));
             let completeness_note = match (convergence.missing, convergence.gone) {
-                _ if has_unreported_updates(self.plan, self.whole()) => String::new(),
+                _ if has_unreported_updates(self.plan.protocol.0, &self.plan.workload, self.whole()) => String::new(),
                 (0, 0) => " and held every acknowledged update".to_string(),
                 (0, _) => " and held every acknowledged update that survived".to_string(),
                 (missing, _) => format!(" on a state without {}, which the protocol may lose", count_updates(missing)),
             };
             let (time, since) = (format_nanos(time), format_nanos(since.0));
-            let origin = if has_unreported_updates(self.plan, self.whole()) { "the start" } else { "the last update" };
+            let origin = if has_unreported_updates(self.plan.protocol.0, &self.plan.workload, self.whole()) {
+                "the start"
+            } else {
+                "the last update"
+            };
             section.add_text(format!(
                 "{time} after {origin}{rounds}: from {since} on, {live_replicas} agreed{completeness_note}{gone}"
             ));
@@ -176,9 +183,9 @@ impl RunReport<'_> {
     pub(super) fn describe_non_convergence(&self) -> &'static str {
         match self.check("converges") {
             None if self.plan.protocol.is_opaque => "never",
-            None | Some(Verdict::NotJudged(_)) => "never, which the protocol does not promise",
-            Some(_) if has_status(self, "converges", Status::TooShort) => "not yet, because the run is too short",
-            Some(_) => "never",
+            Some(finding) if finding.status == Status::TooShort => "not yet, because the run is too short",
+            Some(finding) if finding.status.is_judged() => "never",
+            _ => "never, which the protocol does not promise",
         }
     }
 
@@ -202,11 +209,13 @@ impl RunReport<'_> {
         }
         if let Some(latency) = summarise_latencies(self.whole()) {
             let [mean, p50, p99, max] = [latency.mean, latency.p50, latency.p99, latency.max].map(numbers::format_seconds);
-            let delays = crate::run::message_delays(self.plan, self.whole()).max();
+            let delays = message_delays(self.plan.protocol.0, self.whole()).max();
             let delays =
                 delays.map_or_else(String::new, |most| format!("; at most {}", count_with_noun(most.into(), "message delay")));
             let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
-            section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}{delays}{omitted}"));
+            let is_of_answers = self.notes.lists_only_answers("op.latency_max", Some(latency.max));
+            let label = if is_of_answers { "latency of answers" } else { "latency" };
+            section.add_text(format!("{label}: mean {mean}, p50 {p50}, p99 {p99}, max {max}{delays}{omitted}"));
         }
         self.window_facts().into_iter().for_each(|fact| section.add_fact(fact));
         let sides = Sides::with_limit(self.plan.nodes, self.whole(), availability::COUNTED_PERIODS_MAX);
@@ -250,13 +259,15 @@ impl RunReport<'_> {
             };
             verdict_line(style, result.standing, &expectation.name, &observation)
         });
-        let checks = self.checks.iter().zip(self.findings()).map(|(check, finding)| match &check.verdict {
-            Verdict::NotJudged(reason) => unjudged_line(&finding, reason),
-            Verdict::Ok => {
+        let checks = self.checks.iter().map(|finding| match finding.status {
+            Status::Held => {
                 let cases = finding.cases.map(|count| count_with_noun(count, "case"));
-                verdict_line(style, VerdictStatus::Held, check.name, &cases.unwrap_or_default())
+                verdict_line(style, VerdictStatus::Held, finding.check, &cases.unwrap_or_default())
             }
-            verdict => verdict_line(style, status_of_check(verdict), check.name, verdict.evidence()),
+            status if status.is_judged() => {
+                verdict_line(style, VerdictStatus::of_finding(finding), finding.check, &describe(finding))
+            }
+            _ => unjudged_line(finding),
         });
         verdict_section(style, "Expectations", expectations.chain(not_applied_lines(self.plan)))
             + &verdict_section(style, "Checks", checks)
@@ -266,25 +277,26 @@ impl RunReport<'_> {
         let marks = Marks::of_run(self);
         let row = |name: &str, value: Option<f64>, unit: Unit| {
             vec![
-                name.to_string(),
+                self.label_of(name),
                 value.map_or_else(|| "-".to_string(), |value| numbers::format_value(value, unit)) + marks.of(name),
             ]
         };
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = ["reads.availability", "writes.availability"].iter().all(|kind| self.metric(kind).is_some());
-        let is_shown = |name: &str, value: Option<f64>| {
-            !is_unused_feature(name, value)
-                && !window::is_redundant(self.plan, name)
-                && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
+        let is_shown = |metric: &Metric, value: Option<f64>| {
+            !is_unused_feature(metric, value)
+                && !window::is_redundant(self.plan, metric)
+                && (has_reads_and_writes || !is_by_access(metric))
         };
-        let metrics = metrics::for_protocol(self.plan.protocol.0).map(Unit::of_metric).zip(&self.metrics);
-        let mut metrics: Vec<_> = metrics.filter(|(_, (name, value))| is_shown(name, *value)).collect();
-        metrics.compact_sort_by_key(|(_, (name, _))| !is_headline(name));
-        let rows: Vec<Vec<String>> = metrics.into_iter().map(|(unit, (name, value))| row(name, *value, unit)).collect();
+        let metrics = metrics::for_protocol(self.plan.protocol.0).zip(self.metrics.iter().map(|(_, value)| *value));
+        let mut metrics: Vec<_> = metrics.filter(|(metric, value)| is_shown(metric, *value)).collect();
+        metrics.compact_sort_by_key(|(metric, _)| !metric.is_headline());
+        let rows = Vec::from_iter(metrics.iter().map(|(metric, value)| row(metric.name, *value, Unit::of_metric(metric))));
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let counts = self.plan.slices.iter().zip(&self.slices);
         let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();
-        let remarks = marks.explain(rows.iter().chain(&count_rows).map(|row| &*row[0]));
+        let remarks =
+            marks.explain(metrics.iter().map(|(metric, _)| metric.name).chain(self.plan.slices.iter().map(|slice| &*slice.name)));
         let mut section = Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] };
         remarks.into_iter().for_each(|remark| section.add_text(format!("{MARK} {remark}")));
         self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));

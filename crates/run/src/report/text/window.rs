@@ -1,9 +1,12 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
-use crate::run::{OperationLatencies, OverloadSign, RunReport, RunSummary, Unanswered, WindowedRun, busiest_queue};
+use crate::run::{OperationLatencies, RunReport, RunSummary};
+use crate::value::Unanswered;
 use quorate_engine::meter::{InboundQueue, MeteredLoad, QueueLoad};
 use quorate_scenario::expect::RunResults;
-use quorate_scenario::metrics::Trait;
+use quorate_scenario::metrics::Metric;
+use quorate_scenario::metrics::analysis::overload::OverloadSign;
+use quorate_scenario::metrics::analysis::window::busiest_queue;
 use quorate_scenario::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Interval, LatencyScope, Quantile};
@@ -17,7 +20,7 @@ impl RunReport<'_> {
             return Vec::new();
         }
         let setup = self.plan.setup(self.seed);
-        let run = WindowedRun::new(self.plan, &setup, &self.outcome);
+        let run = self.plan.windowed(&setup, &self.outcome);
         let (Some((from, _)), Some((_, until))) = (run.periods.first(), run.periods.last()) else {
             return vec![("Window", EMPTY_WINDOW.to_string())];
         };
@@ -74,8 +77,8 @@ fn is_experiment_on_load(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) ->
 }
 
 /// Whether a metric only repeats another one, because the scenario has no `[window]`.
-pub(super) fn is_redundant(plan: &Plan, metric: &str) -> bool {
-    Trait::InWindow.is_of(metric) && plan.window_margins().is_none()
+pub(super) fn is_redundant(plan: &Plan, metric: &Metric) -> bool {
+    metric.meaning.scope == LatencyScope::Window && plan.window_margins().is_none()
 }
 
 /// `names` has a suffix that names the busiest host, and one for the busiest link.

@@ -3,7 +3,7 @@
 use super::options::{TunedOptions, list_waits};
 use super::timeouts::RoundTrip;
 use super::{Diagnosis, Symptom, has_faults};
-use crate::run::{MessageAccount, RunReport};
+use crate::run::RunReport;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::link::DropCause;
 use quorate_engine::link::LinkClass;
@@ -11,6 +11,7 @@ use quorate_engine::outcome::Outcome;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
 use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::analysis::account::MessageAccount;
 use quorate_scenario::numbers::{count_with_noun, format_count, format_number};
 use std::cmp::Reverse;
 

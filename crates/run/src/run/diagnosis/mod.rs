@@ -32,7 +32,7 @@ mod resources;
 mod timeouts;
 
 use super::RunReport;
-use crate::measure::CaveatKind;
+use crate::value::NoteKind;
 use options::TunedOptions;
 use quorate_engine::outcome::Outcome;
 use quorate_scenario::expect::RunResults;
@@ -59,11 +59,11 @@ pub(crate) enum Symptom {
 
 impl Symptom {
     /// Such a symptom is also a caveat of its run, so that tables and figures mark the values that it moves.
-    pub(crate) fn caveat(self) -> Option<CaveatKind> {
+    pub(crate) fn caveat(self) -> Option<NoteKind> {
         match self {
-            Symptom::LimitingOption | Symptom::OverriddenTimeout => Some(CaveatKind::LimitedByOption),
-            Symptom::LimitedTail => Some(CaveatKind::LimitedTail),
-            Symptom::EarlyRepeats | Symptom::Reordering => Some(CaveatKind::NeedlessRetries),
+            Symptom::LimitingOption | Symptom::OverriddenTimeout => Some(NoteKind::LimitedByOption),
+            Symptom::LimitedTail => Some(NoteKind::LimitedTail),
+            Symptom::EarlyRepeats | Symptom::Reordering => Some(NoteKind::NeedlessRetries),
             _ => None,
         }
     }
@@ -169,7 +169,7 @@ impl RunReport<'_> {
             return Vec::new();
         }
         let marks =
-            |found: &Diagnosis| found.symptom.caveat().is_some_and(|kind| is_wasteful || kind != CaveatKind::NeedlessRetries);
+            |found: &Diagnosis| found.symptom.caveat().is_some_and(|kind| is_wasteful || kind != NoteKind::NeedlessRetries);
         self.diagnoses().into_iter().filter(|found| !found.is_expected && marks(found)).collect()
     }
 }

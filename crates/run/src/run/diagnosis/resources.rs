@@ -2,7 +2,8 @@
 
 use super::options::TunedOptions;
 use super::{Diagnosis, Symptom, fails_without_faults, has_faults};
-use crate::run::{Overloaded, RunReport, busiest_queue};
+use crate::run::RunReport;
+use crate::value::Overloaded;
 use quorate_engine::NodeId;
 use quorate_engine::NodeSet;
 use quorate_engine::collections::CompactSort;
@@ -12,6 +13,7 @@ use quorate_engine::setup::HostGroup;
 use quorate_engine::time::{Nanos, seconds};
 use quorate_harness::options::Tuning;
 use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::analysis::window::busiest_queue;
 use quorate_scenario::numbers::{format_count, format_nanos};
 
 const NODES_LISTED_MAX: usize = 3;

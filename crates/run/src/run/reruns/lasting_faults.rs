@@ -8,11 +8,11 @@ use super::{is_of_safety, is_unsettled, open_checks, try_longer_runs};
 use crate::run::continuation::Continuation;
 use crate::run::has_expectation_on;
 use crate::run::repairs::{Repairs, Scope, describe_outage, has_heavy_loss};
-use quorate_check::Verdict;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
+use quorate_harness::check_info::CheckKind;
 use quorate_harness::job::{Job, Report};
-use quorate_harness::judge::{Finding, Status, finding_of};
+use quorate_harness::judge::{Finding, Status};
 use quorate_scenario::expect::checks::ANSWERED;
 
 const HOW_TO_DECIDE: &str = "end it with \"for\", or expect the check to demand progress despite it";
@@ -47,7 +47,7 @@ fn excuse_if_cured(job: &Job<'_>, report: &mut Report, run: &Continuation<'_>) {
         report.overrule(finding.check, Finding::not_judged(format!("{}, and {reason}", finding.reason)));
     }
     let repairs = Repairs::of(job.setup, &report.outcome, Scope::Obstacles);
-    suspects.retain(|finding| !repairs.is_empty() && (!finding.is_stated || finding.is_liveness && has_outage));
+    suspects.retain(|finding| !repairs.is_empty() && (finding.kind == CheckKind::Unstated || finding.is_liveness && has_outage));
     if suspects.is_empty() {
         return;
     }
@@ -64,7 +64,7 @@ pub(super) fn withdraw_hindered_violations(job: &Job<'_>, report: &mut Report, r
     }
     let may_wait = |finding: &Finding| match run.plan.protocol.is_opaque {
         true => finding.is_liveness,
-        false => finding.is_liveness || !finding.is_stated || finding.check == ANSWERED.name,
+        false => finding.is_liveness || finding.kind == CheckKind::Unstated || finding.check == ANSWERED.name,
     };
     let violations: Vec<Finding> =
         open_findings(report).filter(|finding| finding.status == Status::Violated && may_wait(finding)).collect();
@@ -78,9 +78,8 @@ pub(super) fn withdraw_hindered_violations(job: &Job<'_>, report: &mut Report, r
 /// The findings that a later event could change.
 fn open_findings(report: &Report) -> impl Iterator<Item = Finding> {
     let outcome = &report.outcome;
-    let open = report.checks.iter().filter(|check| check.verdict != Verdict::Ok);
-    let open = open.filter(|check| outcome.cut_short.is_none() && !is_of_safety(outcome, check.name));
-    open.map(|check| finding_of(check, outcome))
+    let open = report.checks.iter().filter(|finding| finding.status != Status::Held);
+    open.filter(|finding| outcome.cut_short.is_none() && !is_of_safety(outcome, finding)).cloned()
 }
 
 struct Review<'r, 'a> {
@@ -134,7 +133,7 @@ impl Review<'_, '_> {
         };
         let repairs = Repairs::of(self.job.setup, &self.report.outcome, if is_expected { Scope::Hindrances } else { Scope::All });
         // A protocol must make up for a message that is lost by chance, but it may rely on its links. A bare verdict may be about safety.
-        let must_recover = cut.is_none() || !violation.is_stated;
+        let must_recover = cut.is_none() || violation.kind == CheckKind::Unstated;
         let repaired = || self.run.fork().beginning_with(repairs.at_end());
         let never_recovers = || self.persists(violation, repaired(), |later, _| later.status == Status::Violated);
         let stands = must_recover && never_recovers()

@@ -11,7 +11,6 @@ use crate::flags::DescribeFlags;
 use crate::loading::{Loader, tables};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
-use quorate_harness::metric_info::MetricInfo;
 use quorate_harness::mistakes::Variant;
 use quorate_harness::options::{Field, Promise, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
@@ -21,7 +20,7 @@ use quorate_run::describe::{
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
 use quorate_scenario::metrics::Horizon;
-use quorate_scenario::metrics::headlines::{is_headline, twin_of};
+use quorate_scenario::metrics::Metric;
 use quorate_scenario::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
 use subject::{Subject, Subjects};
@@ -116,7 +115,7 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_example(&mut text, latency_example(registry, key));
         }
         Topic::Check(name, meanings) => append_check_page(&mut text, name, meanings),
-        Topic::Metric(metric, protocols) => append_metric_page(registry, &mut text, metric, protocols),
+        Topic::Metric(metric, protocols) => append_metric_page(&mut text, metric, protocols),
         Topic::Model(model) => {
             append_title(&mut text, topic, model.summary);
             let checks = CHECKS.iter().filter(|check| check.models.contains(&model.model)).map(|check| check.name);
@@ -292,20 +291,20 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
     }
 }
 
-fn append_metric_page(registry: &Registry, text: &mut String, metric: &'static MetricInfo, protocols: &[&'static str]) {
+fn append_metric_page(text: &mut String, metric: &'static Metric, protocols: &[&'static str]) {
     append_title(text, &Topic::Metric(metric, protocols.to_vec()), metric.summary);
     let unit_name = if metric.unit().is_empty() { "a plain number" } else { unit_in_words(metric.unit()) };
     let protocol_names = if protocols.is_empty() { "all".to_string() } else { protocols.join(", ") };
-    let horizon = match quorate_run::describe::horizon_of(registry, metric, protocols) {
+    let horizon = match metric.meaning.horizon {
         Horizon::Duration => "until the duration",
         Horizon::Rest => "until the run has come to rest",
     };
     let mut rows = vec![("unit", unit_name.to_string()), ("protocols", protocol_names), ("measured", horizon.to_string())];
-    if let Some(twin) = twin_of(metric.name) {
+    if let Some(twin) = metric.twin {
         rows.push(("caution", format!("It {}.", twin.difference)));
         rows.push(("see instead", twin.headline.to_string()));
     }
-    if protocols.is_empty() && is_headline(metric.name) {
+    if metric.is_headline() {
         rows[1].1 += ", except programs";
         rows.push(("definition", "a headline measure; see docs/headlines.md".to_string()));
     }

@@ -13,9 +13,9 @@ use quorate_lab_core::figures::distribution::{
 use quorate_lab_core::figures::sweep::distribution::stored_variable;
 use quorate_lab_core::figures::{Chart, Group, Place, SweepMeasure, SweepSource};
 use quorate_lab_core::sweep::point_measures::PointMeasures;
-use quorate_run::measure::{Caveats, RunRow};
+use quorate_run::judge::RunSet;
 use quorate_run::run::RunReport;
-use quorate_run::run::run_set::RunSet;
+use quorate_run::value::{Caveats, RunRow};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::plan::distribution::Individuals;
 
@@ -94,7 +94,7 @@ pub(super) fn draw_runs(flags: &PlotFlags, groups: &mut RunGroups<'_>, can_add_s
     }
     let start = |index: usize| {
         let mut runs = spill::run_set();
-        meters[index].means().for_each(|(_, mean)| runs.add_measure(mean.clone(), None));
+        meters[index].means().for_each(|(_, mean)| runs.add_measure(mean.clone()));
         (Samples::default(), runs)
     };
     let extract = |index: usize, report: &RunReport<'_>, row: Option<RunRow>| (meters[index].read(report, row.as_ref()), row);
@@ -141,9 +141,9 @@ pub(super) fn draw_rows(
         let (of_point, mut samples) = (PointMeasures::of(&measures, point), Samples::default());
         let own_means = of_point.measures.clone();
         let estimator = read_point(results, &mut reader, of_point, |run| {
-            let readings = own_means.iter().map(|mean| Reading::OfRun(mean.read(run))).collect();
+            let readings = own_means.iter().map(|mean| Reading::OfRun(mean.read(run).and_then(|value| value.listed))).collect();
             figure.add_run(&mut samples, RunReadings { readings, is_overloaded: false });
-            caveats.add_run(0, &run.notes.caveats);
+            caveats.add_run(0, &run.notes.notes);
         })?;
         means.iter_mut().zip(estimator.values().map_err(spill::error)?).for_each(|(means, mean)| means.push(mean));
         groups.push(Group { place, runs: samples });

@@ -7,8 +7,8 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::distribution::{Meters, RunReadings};
 use quorate_lab_core::sweep::{RunObserver, Sweep};
-use quorate_run::measure::caveats::RunCaveat;
 use quorate_run::run::RunReport;
+use quorate_run::value::RunNote;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 const ROWS_MAX: u64 = 20_000;
 
 /// What a figure takes from a run.
-pub(super) type Extract<T> = (T, Digest, Vec<RunCaveat>);
+pub(super) type Extract<T> = (T, Digest, Vec<RunNote>);
 
 pub(super) type Readings = Result<RunReadings, String>;
 

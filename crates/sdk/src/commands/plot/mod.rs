@@ -18,7 +18,7 @@ pub(super) use joined::JoinedRuns;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Width};
 use quorate_lab_core::sweep::Axis;
-use quorate_run::measure::{Caveats, Concern};
+use quorate_run::value::{Caveats, Concern};
 use quorate_scenario::expect::mentions_duration;
 use std::io::IsTerminal;
 pub(super) use sweep::{check_figure, stored_measures};

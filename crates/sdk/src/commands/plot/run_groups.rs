@@ -9,8 +9,8 @@ use crate::running::seeds::{RunError, stream_seeds};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::{Chart, Group, Place, combined_digest};
-use quorate_run::measure::{Caveats, RunRow};
 use quorate_run::run::RunReport;
+use quorate_run::value::{Caveats, RunRow};
 use quorate_scenario::plan::Plan;
 
 /// All lists have one entry for each group, in the order of the figure.

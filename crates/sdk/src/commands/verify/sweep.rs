@@ -13,6 +13,7 @@ use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::resume::evenly_spread;
 use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
+use quorate_harness::judge::verdict_of;
 use quorate_lab_core::compare::stored::StoredComparisons;
 use quorate_lab_core::corrections::Change;
 use quorate_lab_core::sweep::{Evidence, Manifest, Rows, Sweep};
@@ -147,7 +148,7 @@ fn changes_of_row<'s>(
     let (point, _) = sweep.manifest.point_and_seed(row);
     let [before, now] = [(&stored, stored_evidence), (repeated, evidence)].map(|(rows, evidence)| {
         let run = sweep.whole_stored_runs(rows, evidence).and_then(|mut runs| runs.pop()).unwrap_or_default();
-        let checks = Vec::from_iter(run.checks.iter().map(|(check, verdict)| (*check, verdict.name())));
+        let checks = Vec::from_iter(run.checks.iter().map(|finding| (finding.check, verdict_of(finding).name())));
         let text_of = |expectation: &Expectation| (expectation.name.clone(), expectation.text.clone());
         (checks, run.latencies, Vec::from_iter(evidence.expectations(point).unwrap_or_default().iter().map(text_of)))
     });

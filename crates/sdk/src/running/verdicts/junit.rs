@@ -6,7 +6,7 @@ use super::score::{Outcome, Score};
 use super::{CheckedCase, CheckedFile};
 use crate::terminal::{CliError, PathText};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use quorate_run::measure::caveats::MARK;
+use quorate_run::value::MARK;
 use quorate_scenario::escape::{self, one_line};
 use quorate_scenario::expect::VerdictStatus;
 use std::path::{Component, Path};

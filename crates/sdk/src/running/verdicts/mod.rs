@@ -20,14 +20,16 @@ use overview::Overview;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab_core::shrink::expectation_of_one_run;
-use quorate_run::measure::caveats::{Caveats, MARK};
-use quorate_run::measure::estimate::Estimate;
+use quorate_run::estimate::Estimate;
+use quorate_run::judge::CheckSummary;
+use quorate_run::judge::ExpectationResult;
 use quorate_run::report::cases::Case;
+use quorate_run::run::RunFailure;
 use quorate_run::run::hangs::has_any_run_hung;
 use quorate_run::run::reservations::reservations;
 use quorate_run::run::wanted::WantedMetrics;
-use quorate_run::run::{CheckSummary, RunFailure};
-use quorate_run::run::{PlanRuns, RunSummary, judgement};
+use quorate_run::run::{PlanRuns, RunSummary};
+use quorate_run::value::{Caveats, MARK};
 use quorate_scenario::expect::proviso::NotApplied;
 use quorate_scenario::expect::relative::RelativeBound;
 use quorate_scenario::expect::{Claim, VerdictStatus};
@@ -324,7 +326,7 @@ fn describe_file(
 
 /// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
 fn count_missed_runs(report: &RunSummary<'_>, case: &Case) -> Option<u64> {
-    let judgement::Finding { expectation, verdict, .. } = report.finding(case.expectation.as_ref()?)?;
+    let ExpectationResult { expectation, verdict, .. } = report.finding(case.expectation.as_ref()?)?;
     let has_count = matches!(expectation.claim, Claim::Compare(_)) && expectation_of_one_run(expectation).is_some();
     // A single run leaves a rate undecided, and is not counted.
     let is_counted = case.standing == VerdictStatus::Failed || case.standing == VerdictStatus::Undecided && report.seeds > 1;

@@ -6,7 +6,7 @@ use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_engine::abridge::abridge;
 use quorate_engine::collections::{ChunkSet, CompactSort};
-use quorate_run::measure::estimate::Estimate;
+use quorate_run::estimate::Estimate;
 use quorate_run::report::grid::Grid;
 use quorate_scenario::escape::{self, one_line};
 use quorate_scenario::expect::VerdictStatus;

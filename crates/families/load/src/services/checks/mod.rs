@@ -54,8 +54,8 @@ pub(super) const CHECKS: &[CheckInfo] = &[
 pub(super) const INVARIANTS: &[ActionCheck<Replica>] = &[answers::CHECK, attempts::CHECK];
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
-    for check in report.checks.clone().iter().filter(|_| run.monitor.has_byzantine_node) {
-        report.revise(check.name, |finding| {
+    if run.monitor.has_byzantine_node {
+        report.revise_all(|finding, _| {
             finding.or_else(|| Finding::not_judged("services promise nothing once a node is byzantine"))
         });
     }

@@ -2,15 +2,15 @@
 
 use super::rows::Row;
 use crate::run::RunReport;
-use crate::run::headlines::HeadlineRun;
+use crate::value::note_on;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::seconds;
 use quorate_scenario::expect::RunResults;
 use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::analysis::headlines::HeadlineRun;
 use quorate_scenario::metrics::headlines::*;
+use quorate_scenario::metrics::is_headline;
 use quorate_scenario::numbers::{format_count, format_number, format_seconds, format_value};
-use quorate_scenario::omissions::note_on;
-use quorate_scenario::reading::Reading;
 use std::cmp::Reverse;
 
 pub(in crate::report::text) struct HeadlineText<'r> {
@@ -67,12 +67,9 @@ impl<'r> HeadlineText<'r> {
 
     /// A protocol may have taken the names for its own metrics.
     fn row(&self, label: &'static str, value: Option<String>, metrics: &[&str], name: &'static str) -> Option<Row> {
-        let is_headline = of_protocol(self.report.plan.protocol.0).any(|headline| headline.name == metrics[0]);
-        let of_protocol = self.report.outcome.omissions.iter().filter(|(metric, _)| metrics.contains(metric));
-        let run = if is_wait(metrics[0]) { self.whole } else { self.run };
-        let omissions = metrics.iter().flat_map(|metric| run.value(metric).omissions());
+        let is_headline = is_headline(self.report.plan.protocol.0, metrics[0]);
         let mut notes = Vec::new();
-        for note in omissions.chain(of_protocol.map(|(_, omission)| *omission)).map(note_on) {
+        for note in metrics.iter().flat_map(|metric| self.report.notes.notes_of(metric)).map(note_on) {
             notes.extend((!notes.contains(&note)).then_some(note));
         }
         Some(Row { label: label.into(), value: value?, name: if is_headline { name } else { "" }, notes })
@@ -90,8 +87,8 @@ impl<'r> HeadlineText<'r> {
     }
 
     fn idle(&self) -> Option<String> {
-        let messages = self.run.value(IDLE_MESSAGES).number().filter(|rate| *rate > 0.0)?;
-        Some(format!("{}/s, {}/s", counted(messages, "message"), size(self.run.value(IDLE_BYTES).number()?)))
+        let messages = self.report.metric(IDLE_MESSAGES).filter(|rate| *rate > 0.0)?;
+        Some(format!("{}/s, {}/s", counted(messages, "message"), size(self.report.metric(IDLE_BYTES)?)))
     }
 
     fn propagation(&self) -> Option<String> {
@@ -116,9 +113,9 @@ impl<'r> HeadlineText<'r> {
 
     /// `None` also for 0.
     fn time(&self, metric: &str) -> Option<String> {
-        match self.whole.value(metric).reading {
-            Reading::Never(_) => Some("until the end".to_string()),
-            reading => reading.number().filter(|time| *time > 0.0).map(format_seconds),
+        match self.report.notes.unfinished(metric) {
+            Some(_) => Some("until the end".to_string()),
+            None => self.report.metric(metric).filter(|time| *time > 0.0).map(format_seconds),
         }
     }
 
@@ -142,7 +139,7 @@ impl<'r> HeadlineText<'r> {
         let total: u64 = parts.iter().map(|(amount, _)| amount.messages).sum();
         let parts = parts.map(|(amount, purpose)| format!("{} {purpose}", format_count(amount.messages)));
         let by_purpose = (total > 0).then(|| format!("messages: {} = {}", format_count(total), parts.join(" + ")));
-        let cost = self.run.value(COST_MESSAGES).number();
+        let cost = self.report.metric(COST_MESSAGES);
         let by_kind =
             cost.and_then(|cost| Some(format!("{COST_MESSAGES}: {} = {}", format_number(rounded(cost)), self.describe_kinds()?)));
         by_purpose.into_iter().chain(by_kind).collect()

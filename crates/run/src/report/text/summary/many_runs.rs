@@ -7,7 +7,9 @@ use super::{
     describe_findings, describe_status, expectation_finding, latency_fact, paragraph_with_label, refusals_fact, sentence_lines,
     unpromised_fact,
 };
-use crate::measure::{CaveatKind, Estimate, MARK};
+use crate::estimate::Estimate;
+use crate::judge::CheckSummary;
+use crate::judge::assertions;
 use crate::report::grid::Footnotes;
 use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{
@@ -15,13 +17,15 @@ use crate::report::text::key_metrics::{
 };
 use crate::report::text::layout::{Style, paragraph, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, headline, hosted, verdict_mark};
-use crate::run::{CheckSummary, RunSummary, assertions};
+use crate::run::RunSummary;
+use crate::value::{MARK, NoteKind};
 use numbers::format_count;
 use quorate_engine::abridge::abridge;
 use quorate_engine::collections::CompactSort;
 use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::MetricRef;
 use quorate_scenario::expect::{IN_THE_FIRST, VerdictStatus};
-use quorate_scenario::metrics::REST_TIME;
+use quorate_scenario::metrics::general::rest::REST_TIME;
 use quorate_scenario::metrics::{Unit, headlines};
 use quorate_scenario::numbers;
 use std::cmp::Reverse;
@@ -53,11 +57,11 @@ impl RunSummary<'_> {
         text.extend((!remarks.is_empty()).then_some("\n"));
         text.extend(remarks.iter().map(|(label, content)| paragraph_with_label(label, content)));
         text += &self.expectation_lines(style);
-        let is_headline = |name: &str| headlines::of_protocol(self.plan.protocol.0).any(|headline| headline.name == name);
+        let is_headline = |name: &str| quorate_scenario::metrics::is_headline(self.plan.protocol.0, name);
         let row = |metric: &KeyMetric| {
             let gloss =
                 gloss(&metric.name, self.summary_of("writes.availability").is_some()).filter(|_| is_headline(&metric.name));
-            let label = gloss.map_or_else(|| metric.name.clone(), |gloss| format!("{} ({gloss})", metric.name));
+            let label = gloss.map_or_else(|| self.label_of(&metric.name), |gloss| format!("{} ({gloss})", metric.name));
             if let Some(distribution) = self.distribution_of(&metric.name) {
                 let (mean, [_, p50, _, p99, _]) = (&distribution.mean, &distribution.ranks);
                 let text = |estimate: &Estimate| estimate.value_text(|value| numbers::format_value(value, metric.unit)) + MARK;
@@ -160,7 +164,7 @@ impl RunSummary<'_> {
         facts.extend(self.describe_operations().map(|content| ("Clients", content)));
         facts.extend(self.draws_fact());
         facts.extend(super::order_fact(self.plan, &self.check_results()));
-        if self.caveats.only(CaveatKind::StepWithoutEffect).is_empty() {
+        if self.caveats.only(NoteKind::StepWithoutEffect).is_empty() {
             facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
         }
         facts.extend(self.caveats.lines().into_iter().map(|line| ("Caveat", format!("{MARK} {line}"))));
@@ -188,14 +192,12 @@ impl RunSummary<'_> {
         facts.extend(self.window_facts());
         facts.extend(rest_fact(self.plan, self.summary_of(REST_TIME).map(|summary| summary.max), "up to "));
         facts.extend(self.alert_facts());
-        let means = measures_fact(self.plan, |metric| match self.distribution_of(&metric.name) {
-            Some(distribution) => {
-                Some(format!("{}{MARK} ({})", distribution.mean.value_text(|value| metric.format(value)), distribution.remark()))
-            }
-            None => self
-                .summary_of(&metric.name)
-                .map(|summary| metric.format(summary.mean) + if self.caveats.is_empty() { "" } else { MARK }),
-        });
+        let mean_of = |metric: &MetricRef| match (self.distribution_of(&metric.name), self.summary_of(&metric.name)) {
+            (Some(it), _) => format!("{}{MARK} ({})", it.mean.value_text(|value| metric.format(value)), it.remark()),
+            (None, Some(summary)) => metric.format(summary.mean) + if self.caveats.is_empty() { "" } else { MARK },
+            (None, None) => "has no value".to_string(),
+        };
+        let means = measures_fact(self.plan, |metric| format!("{} {}", self.label_of(&metric.name), mean_of(metric)));
         facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
         facts.extend(twin_fact(self.plan, |name| self.summary_of(name).map(|summary| summary.mean)));

@@ -7,7 +7,7 @@ use super::{
     Cause, LINES_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_status, expectation_finding,
     locate, paragraph_with_label, refusals_fact, sentence_lines, unpromised_fact,
 };
-use crate::measure::CaveatKind;
+use crate::judge::assertions;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
 use crate::report::synopsis::Synopsis;
@@ -18,17 +18,19 @@ use crate::report::text::key_metrics::{
 };
 use crate::report::text::layout::Style;
 use crate::report::text::{describe_held, describe_held_counts, draws, faults, headline, hosted, monitoring};
-use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
+use crate::run::{Diagnosis, RunReport};
+use crate::value::NoteKind;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::omissions::{Limit, Omission};
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
+use quorate_harness::judge::describe;
 use quorate_harness::run::CONVERGES;
-use quorate_scenario::expect::checks::{has_status, is_assertion, premature_metric_reason};
+use quorate_scenario::expect::MetricRef;
+use quorate_scenario::expect::checks::{is_assertion, premature_metric_reason};
 use quorate_scenario::expect::{Expectation, RunResults, VerdictStatus};
-use quorate_scenario::metrics::REST_TIME;
-use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics;
+use quorate_scenario::metrics::general::rest::REST_TIME;
 use quorate_scenario::numbers::{self, format_nanos};
 
 /// Warnings displace no more rows than leave so many.
@@ -122,14 +124,28 @@ impl RunReport<'_> {
         };
         let is_partial = self.unanswered().is_some();
         let refusals = refusals_fact(counts.ok as f64, counts.refused as f64).map(|(_, note)| note);
-        let label = if is_partial { "latency of answers" } else { "latency" };
-        Some(Row { label: label.into(), value, name: "op.latency_*", notes: Vec::from_iter(refusals) })
+        let is_of_answers =
+            ["op.latency_p50", "op.latency_p99"].iter().any(|name| self.notes.lists_only_answers(name, self.metric(name)));
+        let label = if is_partial || is_of_answers { "latency of answers" } else { "latency" };
+        let name = if is_of_answers { "" } else { "op.latency_*" };
+        Some(Row { label: label.into(), value, name, notes: Vec::from_iter(refusals) })
+    }
+
+    /// The note of a value that rests on these metrics, if one is the latency of all answers, and many of those are refusals.
+    fn note_on_refusals(&self, inputs: &[MetricRef]) -> Option<String> {
+        inputs.iter().find(|input| input.meaning.kind == metrics::Kind::Latency)?;
+        refusals_fact(self.metric("ops.ok")?, self.metric("ops.refused")?).map(|(_, note)| note)
     }
 
     fn rows_of_measures(&self) -> impl Iterator<Item = Row> {
         shown_measures(self.plan).map(|metric| {
             let value = self.metric(&metric.name).map_or_else(|| "has no value".to_string(), |value| metric.format(value));
-            Row { label: metric.name.to_string().into(), value, name: "", notes: Vec::new() }
+            Row {
+                label: self.label_of(&metric.name).into(),
+                value,
+                name: "",
+                notes: Vec::from_iter(self.note_on_refusals(&metric.inputs())),
+            }
         })
     }
 
@@ -137,11 +153,14 @@ impl RunReport<'_> {
     fn rows_of_metrics(&self, metrics: &[KeyMetric]) -> Vec<Row> {
         let marks = Marks::of_run(self);
         let says_enough = self.whole().ending.is_some();
-        let is_shown = |metric: &KeyMetric| !is_headline(&metric.name) && (!says_enough || is_bounded(self.plan, &metric.name));
+        let is_shown = |metric: &KeyMetric| {
+            !metrics::is_headline(self.plan.protocol.0, &metric.name) && (!says_enough || is_bounded(self.plan, &metric.name))
+        };
+        let refusals_in = |name: &str| self.note_on_refusals(&[MetricRef::of(metrics::find(self.plan.protocol.0, name)?)]);
         let row = |metric: KeyMetric| Row {
             value: numbers::format_value(metric.value, metric.unit),
-            notes: marks.notes_on(&metric.name),
-            label: metric.name.into(),
+            notes: marks.notes_on(&metric.name).into_iter().chain(refusals_in(&metric.name)).collect(),
+            label: self.label_of(&metric.name).into(),
             name: "",
         };
         self.rows_of_measures().chain(without_harm(self.plan, metrics).into_iter().filter(is_shown).map(row)).collect()
@@ -165,7 +184,7 @@ impl RunReport<'_> {
         facts.extend((unjudged_count > 0).then(|| ("Not judged", format!("{unjudged} over seeds; use quorate check"))));
         let is_opaque = self.plan.protocol.is_opaque;
         // The ending says who lacks what.
-        let unpromised = self.findings().filter(|finding| finding.status == Status::Unpromised);
+        let unpromised = self.checks.iter().filter(|finding| finding.status == Status::Unpromised).cloned();
         facts.extend(unpromised_fact(
             unpromised.filter(|finding| is_opaque || finding.check != CONVERGES.name || !finding.is_liveness),
         ));
@@ -185,7 +204,7 @@ impl RunReport<'_> {
         facts.extend(rest_fact(self.plan, self.metric(REST_TIME), ""));
         facts.extend(self.harm(parts));
         // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
-        let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
+        let idle = self.checks.iter().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_ended_early = PYTHON_CONDUCT.iter().any(|conduct| is_violated(conduct.name)) || self.ending().cut_short.is_some();
         let lacks_success = OperationCounts::of(&self.whole().operations).ok == 0;
@@ -200,7 +219,7 @@ impl RunReport<'_> {
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::remarks(self.plan, &self.outcome).map(|content| ("Faults", content)));
         // The lines on faults and steps, and the evidence of a violation, have the other caveats.
-        for kind in [CaveatKind::CutShort, CaveatKind::StoppedAtConvergence, CaveatKind::ProbeTraffic, CaveatKind::Unjudged] {
+        for kind in [NoteKind::CutShort, NoteKind::StoppedAtConvergence, NoteKind::ProbeTraffic, NoteKind::Unjudged] {
             facts.extend(self.caveats().only(kind).lines().into_iter().map(|line| ("Caveat", line)));
         }
         facts.extend(monitoring::alert_facts(self.sampled()));
@@ -211,11 +230,12 @@ impl RunReport<'_> {
 
     /// Leaves out what is only held up: by the end of the run, by a lasting fault, or by participants that the ending names.
     fn harm(&self, parts: &PartTables<'_>) -> Option<Fact> {
-        let is_spreading = has_status(self, CONVERGES.name, Status::TooShort) || self.outcome.faults().lasting_fault().is_some();
+        let is_spreading = self.checks.has(CONVERGES.name, Status::TooShort) || self.outcome.faults().lasting_fault().is_some();
         let has_blocked = self.whole().doubts.iter().any(|doubt| doubt.until.is_none());
         harm_fact(self.plan, parts, |name, unit| {
-            let is_premature = premature_metric_reason(name, self).is_some() || is_spreading && name == "updates.lost";
-            let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
+            let metric = MetricRef::of(metrics::find(self.plan.protocol.0, name)?);
+            let is_premature = premature_metric_reason(&metric, self).is_some() || is_spreading && name == "updates.lost";
+            let is_held_back = self.notes.has(name, NoteKind::HeldBack);
             let is_told = has_blocked && ["commit.undecided", "commit.locked"].contains(&name);
             let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature && !is_held_back && !is_told)?;
             Some(numbers::format_value(value, unit))
@@ -227,14 +247,15 @@ impl RunReport<'_> {
         if self.verdict == VerdictStatus::Held {
             return Vec::new();
         }
-        let mut checks: Vec<_> = self.checks.iter().filter(|check| status_of_check(&check.verdict) == self.verdict).collect();
+        let mut checks: Vec<_> =
+            self.checks.iter().filter(|finding| VerdictStatus::of_finding(finding) == self.verdict).collect();
         // Put `converges` last: diverged replicas are usually a consequence of another violation.
-        checks.compact_sort_by_key(|check| check.name == "converges");
-        let names: Vec<&str> = checks.iter().map(|check| check.name).collect();
-        let check_findings = checks.iter().map(|check| {
-            let problem = format!("{} {}", check.name, describe_status(self.verdict));
-            let cause = Cause::of_check(self.plan, check.name, self.verdict, problem, check.verdict.evidence().to_string());
-            Cause { context: self.describe_change_of_leader(check.name), ..cause }
+        checks.compact_sort_by_key(|finding| finding.check == "converges");
+        let names: Vec<&str> = checks.iter().map(|finding| finding.check).collect();
+        let check_findings = checks.iter().map(|finding| {
+            let problem = format!("{} {}", finding.check, describe_status(self.verdict));
+            let cause = Cause::of_check(self.plan, finding.check, self.verdict, problem, describe(finding));
+            Cause { context: self.describe_change_of_leader(finding.check), ..cause }
         });
         let expectation_results = self.plan.expectations.iter().zip(&self.expectations);
         let expectation_results = expectation_results.filter(|(expectation, result)| {
@@ -246,7 +267,7 @@ impl RunReport<'_> {
 
     /// The last change of leader before a violation. One of liveness happens at the end of the run.
     fn describe_change_of_leader(&self, check: &str) -> Option<String> {
-        let finding = self.findings().find(|finding| finding.check == check && finding.status == Status::Violated)?;
+        let finding = self.checks.iter().find(|finding| finding.check == check && finding.status == Status::Violated)?;
         let completions = finding.operations.iter().filter_map(|id| self.whole().operations.get(id.index())?.completed());
         let at = match finding.is_liveness {
             true => self.whole().ended,

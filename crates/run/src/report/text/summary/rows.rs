@@ -1,8 +1,8 @@
 //! The table of the short report: one row for each measure, with the name by which a scenario bounds it.
 
-use crate::measure::MARK;
 use crate::report::grid::Footnotes;
 use crate::report::text::layout::{WIDTH, paragraph};
+use crate::value::MARK;
 use quorate_scenario::escape::one_line;
 use std::borrow::Cow;
 
@@ -30,6 +30,10 @@ impl Row {
         format!("{}{}", self.value, if self.notes.is_empty() { "" } else { MARK })
     }
 
+    fn is_in_words(&self) -> bool {
+        matches!(self.label, Cow::Borrowed(_))
+    }
+
     /// `None` unless the row has a label in words.
     pub(super) fn fact(&self) -> Option<(&'static str, String)> {
         let Cow::Borrowed(label) = self.label else { return None };
@@ -48,20 +52,20 @@ const SHIFT_MAX: usize = 5;
 /// The rows and their notes, after an empty line.
 pub(super) fn table(rows: &[Row]) -> String {
     let length = |text: &str| text.chars().count();
-    let width_of_labels = |are_named: bool| {
-        let labels = rows.iter().filter(|row| !are_named || !row.name.is_empty()).map(|row| length(&row.label));
+    let width_of_labels = |only_in_words: bool| {
+        let labels = rows.iter().filter(|row| !only_in_words || row.is_in_words()).map(|row| length(&row.label));
         labels.filter(|width| *width <= LABEL_WIDTH_MAX).max().unwrap_or(0)
     };
     // The long name of a metric must not push the other rows aside.
-    let (widest, of_named) = (width_of_labels(false), width_of_labels(true));
-    let label_width = if widest <= of_named + SHIFT_MAX { widest } else { of_named };
+    let (widest, of_words) = (width_of_labels(false), width_of_labels(true));
+    let label_width = if widest <= of_words + SHIFT_MAX { widest } else { of_words };
     let value_width = rows.iter().filter(|row| !row.name.is_empty()).map(|row| length(&row.marked_value())).max().unwrap_or(0);
     let name_width = rows.iter().map(|row| row.name.len()).max().unwrap_or(0);
     let value_width = value_width.min(WIDTH.saturating_sub(6 + label_width + name_width));
     let (mut text, mut notes) = (if rows.is_empty() { String::new() } else { "\n".to_string() }, Footnotes::default());
     for row in rows {
         let (label, value) = (one_line(&row.label), one_line(&row.marked_value()).into_owned());
-        let label_width = if row.name.is_empty() { widest } else { label_width };
+        let label_width = if row.is_in_words() { label_width } else { widest };
         let line = format!("  {label:label_width$}  {value:value_width$}  {}", row.name);
         text += &if length(line.trim_end()) <= WIDTH { format!("{}\n", line.trim_end()) } else { paragraph("  ", &line) };
         row.notes.iter().for_each(|note| notes.add(&row.label, note.clone()));
