@@ -144,6 +144,41 @@ fn an_outage_is_no_better_latency_and_its_repair_no_regression() {
 }
 
 #[test]
+fn a_run_whose_leader_survives_counts_neither_for_nor_against_a_bound_on_its_outage() {
+    let folder = TestFolder::with(
+        "s.toml",
+        "name = 's'\nduration = '3s'\nnodes = 3\nprotocol = 'raft'\nfaults = [{ at = '1500ms', crash = 0 }]",
+    );
+    let of_seed = |seed| folder.json(&words(&format!("run s.toml --seed {seed}")))["metrics"]["failover.leader"].as_f64();
+    let outages = Vec::from_iter((1..=12).filter_map(of_seed));
+    assert!((2..12).contains(&outages.len()), "{outages:?}");
+    let mean = outages.iter().sum::<f64>() / outages.len() as f64;
+    let status = |flags: &str| folder.run(&words(&format!("check s.toml --seeds 12 {flags}"))).status;
+    for (bound, expected) in [
+        ("failover.leader<=2s", 0),
+        ("failover.leader<=1ms", 1),
+        ("max(failover.leader/2)<=1s", 0),
+        ("rate(failover.leader<=2s)==1", 0),
+        (&format!("mean(failover.leader)<={:.4}s", mean + 0.001), 0),
+        (&format!("mean(failover.leader)<={:.4}s", mean - 0.001), 1),
+    ] {
+        assert_eq!(status(&format!("--set expect.e={bound}")), expected, "{bound}");
+    }
+    for bound in ["failover.leader<=2s", "mean(failover.leader)<=2s"] {
+        assert_eq!(status(&format!("--set faults=[] --set expect.e={bound}")), 3, "{bound}");
+    }
+}
+
+#[test]
+fn a_bound_on_availability_needs_a_request_that_meets_a_fault() {
+    let clients = OUTAGE.replace("rate =", "until = '2s', rate =");
+    for (at, status) in [("2500ms", 3), ("1500ms", 0)] {
+        let scenario = format!("{clients}\nfaults = [{{ at = '{at}', for = '300ms', pause = 2 }}]");
+        assert_eq!(judge(&scenario, "availability >= 99%").0, status, "{at}");
+    }
+}
+
+#[test]
 fn a_sweep_and_a_result_store_what_their_metrics_mean() {
     let scenario = "name = 's'\nduration = '1s'\nnodes = 3\nprotocol = 'gossip'\nworkload.updates = { at = '0s', from = 0 }
         measures.doubled = '2 * convergence.time'";

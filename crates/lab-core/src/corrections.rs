@@ -316,7 +316,7 @@ const CORRECTIONS: &[Correction] = &[
     },
     Correction {
         name: RANGES,
-        text: "a bound judges the whole range of a value, and a wait that is cut off may end at any later time",
+        text: "a bound judges the whole range of a value, and only the outages and the faults that a run has met",
         after: [0, 1, 15],
         can_cause: |plan, change| {
             let may_be_range = |name: &String| {

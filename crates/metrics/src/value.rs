@@ -14,6 +14,9 @@ impl Range {
     /// That of a condition which may or may not hold.
     pub const UNDECIDED: Range = Range { low: 0.0, high: 1.0 };
 
+    /// That of something that never happened. It has no number that could meet or miss a bound.
+    pub const EMPTY: Range = Range { low: f64::INFINITY, high: f64::NEG_INFINITY };
+
     pub const fn point(number: f64) -> Range {
         Range { low: number, high: number }
     }
@@ -59,6 +62,9 @@ impl Value {
     /// That of a check or a condition that the run has not decided.
     pub const UNDECIDED: Value = Value::unfinished(None, Range::UNDECIDED);
 
+    /// That of an outage in a run without one. Every statistic leaves the run out.
+    pub const ABSENT: Value = Value { listed: None, range: Range::EMPTY, ..Value::point(0.0) };
+
     pub const fn point(number: f64) -> Value {
         Value { listed: Some(number), exceeds: None, range: Range::point(number), unanswered: Unanswered { count: 0, total: 0 } }
     }
@@ -78,6 +84,10 @@ impl Value {
 
     pub fn number(self) -> Option<f64> {
         self.listed.filter(|listed| listed.is_finite())
+    }
+
+    pub fn is_absent(self) -> bool {
+        self.range == Range::EMPTY
     }
 
     pub fn is_unfinished(self) -> bool {

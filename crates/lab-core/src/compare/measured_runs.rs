@@ -79,7 +79,10 @@ impl MeasuredRuns {
         for (run, recovery) in self.runs.iter_mut().zip(recoveries) {
             let has_leader = recovery.is_some() && run.notes.unfinished(FAILOVER_LEADER).is_none();
             for (_, time) in run.slices.iter_mut().filter(|(name, _)| has_leader && &**name == FAILOVER_LEADER) {
-                time.get_or_insert(0.0);
+                if time.is_none() {
+                    *time = Some(0.0);
+                    run.notes.make_exact(FAILOVER_LEADER);
+                }
             }
         }
     }

@@ -180,7 +180,11 @@ fn failover_time(run: &MeasuredRun<'_>, metric: &Metric) -> Measurement {
 fn failover_leader(run: &MeasuredRun<'_>, _: &Metric) -> Measurement {
     let Some(HeadlineRun { data, end, .. }) = run.headlines() else { return Measurement::default() };
     let lengths = data.leader_losses.iter().map(|loss| loss.until.unwrap_or(end).since(loss.from));
-    let Some(longest) = lengths.max().map(seconds) else { return Measurement::lacking("no leader was lost after a fault") };
+    let Some(longest) = lengths.max().map(seconds) else {
+        let is_led = |(_, since): (_, Time)| run.fault_times().first().is_none_or(|fault| since <= *fault);
+        let has_kept_leader = run.outcome.first_leader.is_some_and(is_led) && run.outcome.leaderless.recovery.is_some();
+        return if has_kept_leader { Value::ABSENT.into() } else { Measurement::lacking("no leader was lost after a fault") };
+    };
     if data.leader_losses.iter().any(|loss| loss.until.is_none()) {
         return Value::unfinished(Some(longest), run.facts.open_wait(longest)).into();
     }

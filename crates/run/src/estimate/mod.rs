@@ -255,9 +255,9 @@ impl Measure {
     /// The value of one run; `None` if it had nothing to measure.
     pub fn read(&self, run: &impl RunResults) -> Option<Value> {
         let value = match self.claim.as_deref() {
-            None => self.formula.read(true, &|metric| run.value(metric))?,
+            None => self.formula.read(true, &|metric| run.value(metric)).filter(|value| !value.is_absent())?,
             Some(Claim::Check(check)) => run.value_of_check(check)?,
-            Some(claim) if claim.needs_several_runs() => return None,
+            Some(claim) if claim.needs_several_runs() || claim.lacks_subject(run) => return None,
             Some(Claim::Compare(comparison)) => {
                 let is_time = comparison.subject.unit() == Unit::Seconds;
                 let range = comparison.value_in(run).map(|value| value.range).or(is_time.then_some(Range::ENDLESS))?;

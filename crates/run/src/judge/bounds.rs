@@ -30,7 +30,7 @@ pub(super) struct ExpectationTally<'p> {
     explanation: Option<String>,
     failed: Occurrences,
     undecided: Occurrences,
-    /// The runs in which the expected check had nothing to judge. They count neither for nor against it, unless all runs do.
+    /// The runs in which the check or the bound had nothing to judge. They count neither for nor against it, unless all runs do.
     idle: Occurrences,
     /// The index and value of the run that violates the bound the most or satisfies it the least. Ties go to the earliest run.
     worst: Option<(usize, f64)>,
@@ -69,7 +69,8 @@ impl<'p> ExpectationTally<'p> {
         let saw_nothing = match claim.check() {
             // A run that does not reach an assertion counts against its rate.
             Some(check) if is_assertion(check) => matches!(claim, Claim::Check(_)),
-            check => check.is_some_and(|check| run.findings().has(check, Status::NothingSeen)),
+            Some(check) => run.findings().has(check, Status::NothingSeen),
+            None => claim.lacks_subject(run),
         };
         let occurrences = match claim.judge_run(run) {
             VerdictStatus::Held => None,
@@ -84,7 +85,7 @@ impl<'p> ExpectationTally<'p> {
         }
         let (Claim::Compare(comparison), Some(sample)) = (claim, &mut self.sample) else { return Ok(()) };
         let value = comparison.shown_in(run);
-        if self.worst.is_none_or(|(_, worst)| comparison.badness(value) > comparison.badness(worst)) {
+        if !saw_nothing && self.worst.is_none_or(|(_, worst)| comparison.badness(value) > comparison.badness(worst)) {
             self.worst = Some((index, value));
         }
         if !saw_nothing && !claim.binds_each_run() && !claim.pools_latencies() {
@@ -128,10 +129,9 @@ impl<'p> ExpectationTally<'p> {
 
     fn judge_comparison(&self, comparison: &Comparison, shared: Shared<'_>, rule: StoppingRule) -> ExpectationVerdict {
         let (sample, mut per_run) = (self.sample.as_ref().expect("a bound has a sample"), self.judge_each_run());
-        let (worst, worst_value) = self.worst.expect("each run has a value for a comparison");
+        let Some((worst, worst_value)) = self.worst else { return per_run };
         let mut verdict = match &comparison.subject {
             Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run },
-            Subject::Rate(_) if self.idle.count == self.runs as u64 => return per_run,
             Subject::Statistic(_, metric) if metric.is_event_rate() => comparison.judge_events(&sample.events),
             _ => self.judge_statistic(comparison, sample, shared, rule),
         };

@@ -72,6 +72,11 @@ impl RunNotes {
         }
     }
 
+    /// Makes the listed number of a metric its whole value.
+    pub fn make_exact(&mut self, name: &str) {
+        self.values.retain(|(metric, _)| **metric != *name);
+    }
+
     /// See [`RunResults::inexact_value`](quorate_scenario::expect::RunResults::inexact_value).
     pub fn value(&self, name: &str) -> Option<Value> {
         self.values.iter().find(|(metric, _)| **metric == *name).map(|(_, value)| *value)

@@ -61,7 +61,7 @@ impl ShiftedRun {
             let metrics = run.metrics.iter_mut().map(|(metric, value)| (*metric, value));
             let slices = run.slices.iter_mut().map(|(slice, value)| (&**slice, value));
             metrics.chain(slices).filter(|(metric, _)| *metric == &**name).for_each(|(_, value)| *value = *shifted);
-            run.notes.values.retain(|(metric, _)| metric != name);
+            run.notes.make_exact(name);
         }
         run
     }

@@ -89,6 +89,10 @@ impl Formula {
         }
         let metrics = self.leaves().filter_map(|term| if let Term::Metric(metric) = term { Some(metric) } else { None });
         let operands = Vec::from_iter(metrics.map(|metric| (metric, value_of(metric))));
+        if operands.iter().any(|(_, value)| value.is_some_and(Value::is_absent)) {
+            // One side may still decide `and` or `or`.
+            return self.read(false, &|metric| value_of(metric).filter(|value| !value.is_absent())).or(Some(Value::ABSENT));
+        }
         let missing = |metric: &MetricRef| (counts_missing_times && metric.unit == Unit::Seconds).then_some(f64::INFINITY);
         // An evaluation asks for each leaf once, from left to right.
         let evaluate = |operand: &dyn Fn(&MetricRef, Value) -> Option<f64>, counts_infinity: bool| {

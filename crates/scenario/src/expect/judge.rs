@@ -14,6 +14,7 @@ use quorate_harness::judge::{Finding, Status, describe};
 
 pub const ANSWERS_MISS_BOUND: &str = "the answers miss the bound, and operations without an answer cannot meet it for them";
 pub const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
+const NOTHING_HAPPENED: &str = "the leader was never lost, so there was no outage to measure";
 pub const OPEN_WAIT: &str = "a wait was cut off; end the clients and the faults earlier, or give the clients a timeout";
 
 impl Expectation {
@@ -37,7 +38,7 @@ impl Expectation {
     pub fn judge_as_each_run(&self, run: &impl RunResults) -> ExpectationVerdict {
         let value = match &self.claim {
             Claim::Check(_) => None,
-            Claim::Compare(comparison) => Some(comparison.shown_in(run)),
+            Claim::Compare(comparison) => (!self.claim.lacks_subject(run)).then(|| comparison.shown_in(run)),
         };
         let (standing, observed) = (self.claim.judge_run(run), self.claim.describe_run(run));
         let mut verdict = ExpectationVerdict { standing, observed, value, ..ExpectationVerdict::default() };
@@ -65,6 +66,20 @@ impl Claim {
         }
     }
 
+    /// Whether the claim bounds something that has not happened in the run, which then counts neither for nor against it.
+    pub fn lacks_subject(&self, run: &impl RunResults) -> bool {
+        match self {
+            Claim::Check(_) => false,
+            Claim::Compare(comparison) => match &comparison.subject {
+                Subject::Rate(condition) => condition.lacks_subject(run),
+                Subject::EachRun(metric) | Subject::Statistic(_, metric) => {
+                    run.inexact_value(&metric.name).is_some_and(Value::is_absent)
+                }
+                Subject::Operations(..) => false,
+            },
+        }
+    }
+
     /// Judges a condition that the run should not meet. Whatever would keep it from holding as an expectation must not clear it now.
     fn judge_as_harm(&self, run: &impl RunResults) -> VerdictStatus {
         let Claim::Compare(comparison) = self else { return self.judge_run(run) };
@@ -87,7 +102,7 @@ impl Claim {
         if let Subject::Rate(condition) = &comparison.subject {
             return condition.explain_range(run);
         }
-        let value = comparison.value_in(run).filter(|value| !value.is_exact())?;
+        let value = comparison.value_in(run).filter(|value| !value.is_exact() && !value.is_absent())?;
         match value.unanswered.count {
             0 if value.range == Range::ENDLESS || comparison.doubt(run).is_some() => None,
             0 => Some(OPEN_WAIT.to_string()),
@@ -120,6 +135,7 @@ impl Comparison {
     /// The one rule.
     pub fn judge(&self, Range { low, high }: Range) -> VerdictStatus {
         match (self.accepts(low), self.accepts(high)) {
+            _ if low > high => VerdictStatus::Undecided,
             (true, true) => VerdictStatus::Held,
             // For `==`, both ends can fail while the range still contains the bound.
             (false, false) if self.comparator != Comparator::Equal || !(low..=high).contains(&self.bound) => {
@@ -198,6 +214,7 @@ impl Comparison {
     fn describe_value(&self, run: &impl RunResults) -> String {
         let metric = match &self.subject {
             Subject::Rate(condition) => return condition.describe_value(run),
+            _ if self.value_in(run).is_some_and(Value::is_absent) => return NOTHING_HAPPENED.to_string(),
             Subject::EachRun(metric) | Subject::Statistic(_, metric) if metric.is_condition() => {
                 return metric.describe_inputs(run);
             }

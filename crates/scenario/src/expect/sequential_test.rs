@@ -15,8 +15,10 @@ use crate::statistics::ConfidenceSequence;
 #[derive(Clone, Debug)]
 pub struct SequentialTest<'p> {
     claim: &'p Claim,
+    /// Neither of these counts the runs that lack the subject of the claim.
     budget: u64,
     runs: u64,
+    idle_runs: u64,
     /// The number of runs that held when judged individually. For a rate, the runs that do not count against it.
     held_runs: u64,
     failed_runs: u64,
@@ -26,11 +28,20 @@ pub struct SequentialTest<'p> {
 impl<'p> SequentialTest<'p> {
     /// Starts the test. `budget` is the maximum number of runs.
     pub fn new(expectation: &'p Expectation, budget: u64) -> SequentialTest<'p> {
-        SequentialTest { claim: &expectation.claim, budget, runs: 0, held_runs: 0, failed_runs: 0, is_decided: false }
+        SequentialTest {
+            claim: &expectation.claim,
+            budget,
+            runs: 0,
+            idle_runs: 0,
+            held_runs: 0,
+            failed_runs: 0,
+            is_decided: false,
+        }
     }
 
     /// Allows more runs.
     pub fn extend(&mut self, budget: u64) {
+        let budget = budget - self.idle_runs;
         assert!(budget > self.budget, "a budget of {budget} does not extend one of {}", self.budget);
         self.budget = budget;
         self.is_decided = false;
@@ -42,6 +53,12 @@ impl<'p> SequentialTest<'p> {
 
     /// Adds the next run in seed order. Once decided, the test stays decided.
     pub fn add_run(&mut self, run: &impl RunResults) {
+        if self.claim.lacks_subject(run) {
+            self.idle_runs += 1;
+            self.budget = self.budget.saturating_sub(1);
+            self.is_decided |= self.runs >= self.budget;
+            return;
+        }
         let status = self.claim.judge_run(run);
         self.runs += 1;
         self.held_runs += u64::from(status == VerdictStatus::Held);
