@@ -170,9 +170,9 @@ fn a_run_whose_leader_survives_counts_neither_for_nor_against_a_bound_on_its_out
 }
 
 #[test]
-fn a_bound_on_availability_needs_a_request_that_meets_a_fault() {
+fn a_bound_on_availability_needs_a_request_from_the_first_fault_on() {
     let clients = OUTAGE.replace("rate =", "until = '2s', rate =");
-    for (at, status) in [("2500ms", 3), ("1500ms", 0)] {
+    for (at, status) in [("2500ms", 3), ("1500ms", 0), ("600ms", 0)] {
         let scenario = format!("{clients}\nfaults = [{{ at = '{at}', for = '300ms', pause = 2 }}]");
         assert_eq!(judge(&scenario, "availability >= 99%").0, status, "{at}");
     }

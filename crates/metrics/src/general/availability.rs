@@ -5,9 +5,8 @@ use super::operations::no_success;
 use crate::meaning::{Direction, Kind, Meaning};
 use crate::metric::{MeasuredRun, Measurement, Metric, Prominence};
 use crate::value::Value;
-use quorate_engine::fault::timeline::{Impairment, Periods};
+use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::operation_status::OperationStatus;
-use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
 use quorate_harness::measurements::limits::since_last_fault;
@@ -40,18 +39,8 @@ fn success_share(run: &MeasuredRun<'_>, metric: &Metric) -> Measurement {
         successful += u64::from(operation.status == OperationStatus::Ok && operation.completed().is_some());
     }
     let share = Measurement::of((requested > 0).then(|| successful as f64 / requested as f64));
-    share.untested_if(
-        run.is_bounded(metric) && misses_all_faults(run, metric.meaning.access),
-        "no request was open while a fault lasted",
-    )
-}
-
-fn misses_all_faults(run: &MeasuredRun<'_>, access: Option<Access>) -> bool {
-    let periods = Periods::from_iter(run.outcome.faults().episodes().iter().map(|episode| episode.period));
-    let meets_fault = |operation: &OperationOutcome| {
-        operation.invoked().is_some_and(|invoked| periods.last_end(operation.ended().unwrap_or(Time::NEVER)) >= Some(invoked))
-    };
-    !periods.all().is_empty() && !run.operations(access).any(meets_fault)
+    let is_untested = run.is_bounded(metric) && !run.fault_times().is_empty() && !has_operation_after_fault(run);
+    share.untested_if(is_untested, "every request had ended before the first fault")
 }
 
 fn longest_gap(run: &MeasuredRun<'_>, metric: &Metric) -> Measurement {
