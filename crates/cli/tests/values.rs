@@ -159,11 +159,14 @@ fn a_run_whose_leader_survives_counts_neither_for_nor_against_a_bound_on_its_out
         ("failover.leader<=1ms", 1),
         ("max(failover.leader/2)<=1s", 0),
         ("rate(failover.leader<=2s)==1", 0),
+        ("max(failover.leader,1s*(1-leader.changes))<=900ms", 1),
         (&format!("mean(failover.leader)<={:.4}s", mean + 0.001), 0),
         (&format!("mean(failover.leader)<={:.4}s", mean - 0.001), 1),
     ] {
         assert_eq!(status(&format!("--set expect.e={bound}")), expected, "{bound}");
     }
+    let search = folder.run(&words("search s.toml --set expect.e=failover.leader<=2s --largest network.latency=1ms..2ms"));
+    assert_eq!(search.status, 0, "{}", search.stdout);
     for bound in ["failover.leader<=2s", "mean(failover.leader)<=2s"] {
         assert_eq!(status(&format!("--set faults=[] --set expect.e={bound}")), 3, "{bound}");
     }

@@ -78,11 +78,14 @@ pub(super) fn binds_every_run(expectation: &Expectation) -> bool {
 
 /// Reduces one or more runs to a batch. As for a rate, an undecided run counts against an expectation.
 pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
-    let count = runs.len() as f64;
-    let runs_other_than = |status, claim: &Claim| runs.iter().filter(|run| claim.judge_run(*run) != status).count() as u64;
     let mut counterexamples = judge(plan, runs).required_checks().map(|check| check.failed + check.undecided).max().unwrap_or(0);
     let mut samples = Vec::new();
     for expectation in &plan.expectations {
+        // As in a verdict, the runs without its subject count only if all are such.
+        let is_untested = runs.iter().all(|run| expectation.claim.lacks_subject(run));
+        let runs = Vec::from_iter(runs.iter().filter(|run| is_untested || !expectation.claim.lacks_subject(*run)));
+        let count = runs.len() as f64;
+        let runs_other_than = |status, claim: &Claim| runs.iter().filter(|run| claim.judge_run(**run) != status).count() as u64;
         let values = |comparison| Vec::from_iter(runs.iter().filter_map(|run| worse_end(comparison, run)));
         // A run without a value makes a mean infinite.
         let of_slacks = |slacks: Vec<f64>| ((runs.len() - slacks.len()) as u64, Some(Sample::of_slacks(slacks.into_iter())));
@@ -95,7 +98,7 @@ pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
             }
             Demand::Events(comparison) => {
                 let mut counts = EventCounts::default();
-                runs.iter().for_each(|run| counts.add_run(comparison.subject.name(), run));
+                runs.iter().for_each(|run| counts.add_run(comparison.subject.name(), *run));
                 (counts.runs_without_value, Some(events_as_share(comparison, &counts, count)))
             }
             Demand::Mean(comparison) => {

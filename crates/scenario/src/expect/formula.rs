@@ -89,9 +89,12 @@ impl Formula {
         }
         let metrics = self.leaves().filter_map(|term| if let Term::Metric(metric) = term { Some(metric) } else { None });
         let operands = Vec::from_iter(metrics.map(|metric| (metric, value_of(metric))));
-        if operands.iter().any(|(_, value)| value.is_some_and(Value::is_absent)) {
-            // One side may still decide `and` or `or`.
-            return self.read(false, &|metric| value_of(metric).filter(|value| !value.is_absent())).or(Some(Value::ABSENT));
+        let absent_count = operands.iter().filter(|(_, value)| value.is_some_and(Value::is_absent)).count();
+        if absent_count > 0 {
+            // An outage that never happened took no time. It must not hide the other operands.
+            let as_zero =
+                |metric: &MetricRef| value_of(metric).map(|value| if value.is_absent() { Value::point(0.0) } else { value });
+            return if absent_count == operands.len() { Some(Value::ABSENT) } else { self.read(counts_missing_times, &as_zero) };
         }
         let missing = |metric: &MetricRef| (counts_missing_times && metric.unit == Unit::Seconds).then_some(f64::INFINITY);
         // An evaluation asks for each leaf once, from left to right.
