@@ -150,7 +150,7 @@ impl Meaning {
         Meaning { better, ..self }
     }
 
-    pub const fn until_rest(self) -> Meaning {
+    pub(crate) const fn until_rest(self) -> Meaning {
         Meaning { horizon: Horizon::Rest, ..self }
     }
 
@@ -167,7 +167,7 @@ impl Meaning {
         Meaning { per: Some(Period::Second), ..self }
     }
 
-    pub const fn in_every_run(self) -> Meaning {
+    pub(crate) const fn in_every_run(self) -> Meaning {
         Meaning { is_in_every_run: true, ..self }
     }
 

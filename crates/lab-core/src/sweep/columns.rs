@@ -35,7 +35,7 @@ impl Column {
     }
 
     /// Like [`Column::metric`], with the declaration of one point, from which the other points may differ.
-    pub fn metric_in(&self, plan: &Plan) -> MetricRef {
+    pub(crate) fn metric_in(&self, plan: &Plan) -> MetricRef {
         plan.metric(&self.name).map_or_else(|| self.metric(), |declared| Column::of(&declared).metric())
     }
 }

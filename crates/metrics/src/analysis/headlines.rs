@@ -47,7 +47,7 @@ impl<'r> HeadlineRun<'r> {
     }
 
     /// Whether the work for updates is still to come, because no replica has reached another.
-    pub fn has_not_begun(&self) -> bool {
+    pub(crate) fn has_not_begun(&self) -> bool {
         self.is_deaf && self.work().0.messages == 0
     }
 
@@ -98,13 +98,13 @@ impl<'r> HeadlineRun<'r> {
         may_be_work || may_be_idle || may_go_on
     }
 
-    pub fn cost_of_read(&self, part: fn(Amount) -> u64) -> Option<f64> {
+    pub(crate) fn cost_of_read(&self, part: fn(Amount) -> u64) -> Option<f64> {
         let count = self.data.operations.successful_reads;
         (count > 0).then(|| part(self.data.traffic.reads) as f64 / count as f64)
     }
 
     /// The idle traffic, and the work that no successful operation shares.
-    pub fn outside_costs(&self) -> Amount {
+    pub(crate) fn outside_costs(&self) -> Amount {
         let Headlines { traffic, operations, .. } = self.data;
         let mut outside = traffic.idle;
         if self.work().1 == 0 {
@@ -117,7 +117,7 @@ impl<'r> HeadlineRun<'r> {
     }
 
     /// The traffic outside the costs that exceeds the idle rate over the whole run.
-    pub fn other_traffic(&self, part: fn(Amount) -> u64) -> f64 {
+    pub(crate) fn other_traffic(&self, part: fn(Amount) -> u64) -> f64 {
         let (rate, _) = self.estimate_idle_rate(part);
         let steady = libm::round(rate * self.data.node_time as f64 / SECOND as f64);
         (part(self.outside_costs()) as f64 - steady).max(0.0)

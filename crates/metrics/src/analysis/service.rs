@@ -97,7 +97,7 @@ impl ServiceTimeline {
     }
 
     /// If the service had worked, and an outage lasted until the end, returns its start.
-    pub fn final_outage(&self) -> Option<Time> {
+    pub(crate) fn final_outage(&self) -> Option<Time> {
         let request_count = |gap: &Gap| self.requested.len() - self.requested.partition_point(|requested| *requested < gap.from);
         let is_outage = |gap: &Gap| request_count(gap) >= OUTAGE_REQUESTS_MIN && !self.successes.is_empty();
         let gap = self.stalls().pop().filter(|gap| !gap.ended_by_success).or_else(|| self.gaps().next().filter(is_outage))?;
@@ -109,7 +109,7 @@ impl ServiceTimeline {
     /// The longest time after `since` in which a client waited in vain, and no operation succeeded. Had its answer come, that
     /// would have been a gap. Once a later request has succeeded, the operation counts as lost, unless one of the `blockades` may
     /// be holding it back.
-    pub fn longest_futile_wait(&self, since: Time, blockades: &Periods) -> Nanos {
+    pub(crate) fn longest_futile_wait(&self, since: Time, blockades: &Periods) -> Nanos {
         // The failures are in the order of their requests, so each is overtaken no sooner than the one before.
         let mut successes = self.successes.iter().peekable();
         let wait = |(from, gave_up): &(Time, Time)| {
@@ -132,7 +132,7 @@ impl ServiceTimeline {
     }
 
     /// Whether clients were without service at the end of the run. `faults` are in ascending order.
-    pub fn ends_in_outage(&self, faults: &[Time]) -> bool {
+    pub(crate) fn ends_in_outage(&self, faults: &[Time]) -> bool {
         self.successes.is_empty() || self.final_outage().is_some() || self.recovery(faults).is_none()
     }
 
@@ -167,7 +167,7 @@ impl ServiceTimeline {
     }
 
     /// The time from `since` to the first success of an operation requested after it.
-    pub fn time_to_next_success(&self, since: Time) -> Option<Nanos> {
+    pub(crate) fn time_to_next_success(&self, since: Time) -> Option<Nanos> {
         let later = &self.successes[self.successes.partition_point(|(response, _)| *response < since)..];
         later.iter().find(|(_, requested)| *requested >= since).map(|(response, _)| response.since(since))
     }

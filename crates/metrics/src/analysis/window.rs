@@ -61,12 +61,12 @@ impl<'r> WindowedRun<'r> {
     }
 
     /// How many of the instants lie in the window, per second.
-    pub fn rate_of(&self, instants: impl Iterator<Item = Time>) -> Option<f64> {
+    pub(crate) fn rate_of(&self, instants: impl Iterator<Item = Time>) -> Option<f64> {
         let length = self.length()?;
         Some(instants.filter(|at| self.contains(*at)).count() as f64 / seconds(length))
     }
 
-    pub fn offered_rate(&self) -> Option<f64> {
+    pub(crate) fn offered_rate(&self) -> Option<f64> {
         self.rate_of(self.outcome.operations.iter().filter_map(OperationOutcome::invoked))
     }
 

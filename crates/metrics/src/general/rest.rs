@@ -18,7 +18,7 @@ use quorate_harness::registry::Protocol;
 
 pub const REST_TIME: &str = "rest.time";
 pub const UPDATES_LOST: &str = "updates.lost";
-pub const LAST_PROGRESS: &str = "rest.last_progress";
+pub(crate) const LAST_PROGRESS: &str = "rest.last_progress";
 
 const UNTIL_REST: Meaning = Meaning::of(Kind::Other).until_rest();
 

@@ -140,7 +140,7 @@ impl Concern {
     /// That of all values of a run that are not computed from `duration`.
     pub const ANY: Concern = Concern { uses_duration: false, has_traffic: true, has_service: true, has_tail: true };
 
-    pub fn of_metrics(mut meanings: impl Iterator<Item = Meaning> + Clone) -> Concern {
+    pub(crate) fn of_metrics(mut meanings: impl Iterator<Item = Meaning> + Clone) -> Concern {
         Concern {
             uses_duration: false,
             has_traffic: meanings.clone().any(|meaning| meaning.kind == Kind::Traffic),

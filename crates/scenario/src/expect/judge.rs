@@ -12,10 +12,11 @@ use crate::numbers::{count_with_noun, format_count};
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_harness::judge::{Finding, Status, describe};
 
-pub const ANSWERS_MISS_BOUND: &str = "the answers miss the bound, and operations without an answer cannot meet it for them";
+pub(crate) const ANSWERS_MISS_BOUND: &str =
+    "the answers miss the bound, and operations without an answer cannot meet it for them";
 pub const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
 const NOTHING_HAPPENED: &str = "the leader was never lost, so there was no outage to measure";
-pub const OPEN_WAIT: &str = "a wait was cut off; end the clients and the faults earlier, or give the clients a timeout";
+pub(crate) const OPEN_WAIT: &str = "a wait was cut off; end the clients and the faults earlier, or give the clients a timeout";
 
 impl Expectation {
     /// Judges a single run. Of a statistic over seeds, that only shows its value.

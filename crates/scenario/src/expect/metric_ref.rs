@@ -120,7 +120,7 @@ impl MetricRef {
     }
 
     /// Whether the value is 1 or 0, for a check or a condition that holds or does not.
-    pub fn is_truth(&self) -> bool {
+    pub(crate) fn is_truth(&self) -> bool {
         self.check().is_some() || self.is_condition()
     }
 
